@@ -17,7 +17,7 @@ use aws_types::os_shim_internal::{Env, Fs};
 use aws_types::service_config::ServiceConfigKey;
 use url::Url;
 
-use super::call::Bucket;
+use super::bucket::Bucket;
 use super::http_client::HttpClients;
 use super::{credentials, endpoint};
 use crate::{ConnectError, RetryPolicy, StoreOptions, error_chain};

@@ -7,7 +7,8 @@ use async_trait::async_trait;
 use aws_sdk_s3::primitives::ByteStream;
 use bytes::Bytes;
 
-use super::call::{Bucket, Call};
+use super::bucket::Bucket;
+use super::call::Call;
 use super::pace::Pace;
 use super::retry_decision::Operation;
 use super::timestamp;

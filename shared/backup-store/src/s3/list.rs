@@ -6,7 +6,8 @@ use aws_smithy_runtime_api::http::HttpError;
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
 use super::attempt_error::Kind;
-use super::call::{Bucket, Call};
+use super::bucket::Bucket;
+use super::call::Call;
 use super::retry_decision::Operation;
 use super::timestamp;
 use crate::{ObjectPage, PageStart, StoreError, StoredObject};

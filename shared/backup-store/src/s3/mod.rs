@@ -6,6 +6,7 @@
 //! Storing a backup only needs write permissions. Deleting old versions needs more.
 
 mod attempt_error;
+mod bucket;
 mod call;
 mod connect;
 mod credentials;
@@ -35,7 +36,8 @@ use aws_sdk_s3::types::{ObjectLockEnabled, ObjectLockLegalHoldStatus, ObjectLock
 use bytes::Bytes;
 
 use self::attempt_error::Kind;
-use self::call::{Bucket, Call};
+use self::bucket::Bucket;
+use self::call::Call;
 use self::download::{Download, S3Object};
 use self::multipart_upload::S3Upload;
 use self::retry_decision::Operation;

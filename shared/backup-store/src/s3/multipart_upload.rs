@@ -10,7 +10,8 @@ use aws_sdk_s3::types::{CompletedMultipartUpload, CompletedPart};
 use bytes::Bytes;
 
 use super::attempt_error::{AttemptError, Kind};
-use super::call::{Bucket, Call};
+use super::bucket::Bucket;
+use super::call::Call;
 use super::describe_failure;
 use super::object_lock;
 use super::retry_decision::Operation;

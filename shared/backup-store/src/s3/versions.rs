@@ -7,7 +7,8 @@ use aws_sdk_s3::operation::list_multipart_uploads::ListMultipartUploadsOutput;
 use aws_sdk_s3::operation::list_object_versions::ListObjectVersionsOutput;
 
 use super::attempt_error::{AttemptError, Kind};
-use super::call::{Bucket, Call};
+use super::bucket::Bucket;
+use super::call::Call;
 use super::retry_decision::Operation;
 use super::timestamp;
 use crate::{OpenUpload, StoreError, error_chain};
