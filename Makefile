@@ -73,13 +73,13 @@ lint:
 	if [ -n "$$rows" ]; then echo "a library names a flag or a program:"; echo "$$rows"; exit 1; fi
 
 # Measures speed, memory and size against a baseline, and writes docs/benchmarks.md. Takes about 15
-# minutes. Needs Go.
+# minutes. Needs Go. TALOS_BACKUP=FILE also compares a backup with that program.
 bench:
 	$(release) --package bench --package talos-sim --package damage
 	$(target)/release/etcdbackup link --force --dir $(target)/release
 	tests/tools/fetch etcd-3.5 age
 	tests/interop/build etcd-3.5-latest
-	$(target)/release/bench --report docs/benchmarks.md
+	$(target)/release/bench --report docs/benchmarks.md $(TALOS_BACKUP:%=--talos-backup %)
 
 # Generates the Rust code for proto/proto. It is checked in.
 proto:

@@ -13,7 +13,7 @@ const TURNS: usize = 41;
 const LIMIT_MS: f64 = 10.0;
 const COMPLETION_MS: f64 = 50.0;
 const MB: f64 = 1_000_000.0;
-const SIZE_MB: f64 = 25.0;
+const SIZE_MB: f64 = 20.0;
 
 /// One program of the suite.
 #[derive(Debug)]

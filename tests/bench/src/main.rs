@@ -27,6 +27,7 @@ mod report;
 mod restore;
 mod sink;
 mod stages;
+mod talos_backup;
 mod world;
 
 use std::path::PathBuf;
@@ -57,6 +58,9 @@ struct Cli {
     /// Number of backups in the bucket that is listed and pruned
     #[arg(long, default_value_t = 100_000)]
     backups: usize,
+    /// The program talos-backup, to compare a backup with it
+    #[arg(long, value_name = "FILE")]
+    talos_backup: Option<PathBuf>,
     /// Measure only this part
     #[arg(long, value_enum)]
     only: Vec<Part>,
@@ -68,7 +72,7 @@ struct Cli {
 /// A part of the benchmark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Part {
-    /// A backup compared with the limit of the machine.
+    /// A backup compared with the limit of the machine, and with talos-backup.
     Pipeline,
     /// Peak memory by snapshot size.
     Memory,
@@ -110,7 +114,8 @@ fn measure(cli: &Cli) -> ExitCode {
         report.programs = Some(cold::measure());
     }
     if wanted(Part::Pipeline) {
-        report.pipeline = Some(pipeline::measure(cli.size, cli.turns));
+        let rival = cli.talos_backup.as_deref();
+        report.pipeline = Some(pipeline::measure(cli.size, cli.turns, rival));
     }
     if wanted(Part::Inspect) {
         report.inspect = Some(inspect::measure(cli.size, cli.turns));

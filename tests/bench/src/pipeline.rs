@@ -1,13 +1,15 @@
-//! A backup compared with the limit of the machine.
+//! A backup compared with the limit of the machine, and with talos-backup.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use crate::claims::Claim;
 use crate::data::{self, Size};
 use crate::machine::Machine;
-use crate::measured::{self, How};
+use crate::measured::{self, How, Measured};
 use crate::processes::cpu_seconds;
 use crate::stages::{Bench, Stages};
+use crate::talos_backup;
 use crate::world::{Snapshot, World};
 
 /// Required share of the machine's limit.
@@ -37,19 +39,22 @@ pub(crate) struct Pipeline {
     pub(crate) cores: usize,
     pub(crate) runs: Vec<Run>,
     pub(crate) stages: Stages,
+    /// The fastest run of talos-backup, if the program was specified.
+    pub(crate) rival: Option<Measured>,
 }
 
-pub(crate) fn measure(size: Size, turns: usize) -> Pipeline {
+pub(crate) fn measure(size: Size, turns: usize, rival: Option<&Path>) -> Pipeline {
     let snapshot = data::of_etcd(size);
     let live = World::new(Snapshot::Etcd(&snapshot), 0);
     let file = World::new(Snapshot::File(&snapshot), 0);
     let bench = Bench::new(&live, &file, &snapshot);
     // The first run is not measured, because it fills the caches.
     let stored = stored_bytes(&run(&live).1);
-    let mut runs = Vec::new();
+    let (mut runs, mut rivals) = (Vec::new(), Vec::new());
     let mut stages: Option<Stages> = None;
     for turn in 1..=turns {
         runs.push(run(&live).0);
+        rivals.extend(rival.map(|program| talos_backup::run(program, &live)));
         let now = bench.turn(turn);
         stages = Some(stages.map_or(now, |before| before.best(now)));
         eprintln!(
@@ -64,6 +69,9 @@ pub(crate) fn measure(size: Size, turns: usize) -> Pipeline {
         cores: Machine::here().cores,
         runs,
         stages: stages.expect("at least one turn"),
+        rival: rivals
+            .into_iter()
+            .min_by(|one, other| one.seconds.total_cmp(&other.seconds)),
     }
 }
 
@@ -132,7 +140,7 @@ impl Pipeline {
     pub(crate) fn claims(&self) -> Vec<Claim> {
         let ours = self.best().seconds;
         let share = self.allowed() / ours;
-        vec![Claim::new(
+        let limit = Claim::new(
             format!("a backup reaches {WANTED_SHARE} of the machine's limit"),
             format!(
                 "{share:.2} ({:.0} of {:.0} MiB/s)",
@@ -140,6 +148,15 @@ impl Pipeline {
                 self.rate(self.allowed())
             ),
             share >= WANTED_SHARE,
-        )]
+        );
+        let rival = self.rival.as_ref().map(|rival| {
+            let (share, theirs) = (ours / rival.seconds, rival.seconds);
+            Claim::new(
+                "a backup takes less time than with talos-backup",
+                format!("{share:.2} of its time ({ours:.1} and {theirs:.1} s)"),
+                share < 1.0,
+            )
+        });
+        [limit].into_iter().chain(rival).collect()
     }
 }

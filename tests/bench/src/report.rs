@@ -95,6 +95,7 @@ fn pipeline_section(pipeline: &Pipeline) -> String {
     for (what, seconds) in rows {
         writeln!(text, "| {what} | {:.0} |", pipeline.rate(seconds)).expect("memory");
     }
+    text += &rival_paragraph(pipeline);
     text += "\n### CPU time (fastest run)\n\n\
              | process | CPU seconds per GiB | share |\n|---|--:|--:|\n";
     for (process, seconds) in best.cpu {
@@ -112,6 +113,19 @@ fn pipeline_section(pipeline: &Pipeline) -> String {
         }
     }
     text + &stages_table(pipeline) + &turns_table(pipeline)
+}
+
+fn rival_paragraph(pipeline: &Pipeline) -> String {
+    let Some(rival) = &pipeline.rival else {
+        return "\ntalos-backup was not compared: run `make bench TALOS_BACKUP=FILE`.\n".to_owned();
+    };
+    format!(
+        "\ntalos-backup, with compression and encryption, reaches {:.0} MiB/s with the same servers. It needs \
+         {:.0} MiB of memory, and writes {:.0} MiB to the disk.\n",
+        pipeline.rate(rival.seconds),
+        rival.peak as f64 / MIB,
+        rival.written as f64 / MIB,
+    )
 }
 
 fn stages_table(pipeline: &Pipeline) -> String {
