@@ -7,6 +7,7 @@ resources:
 - https://github.com/etcdbackup/etcdbackup//kubernetes/backups/talos?ref=v0.1.0
 - s3-secret.yaml # docs/install.md shows how to create it
 components:
+# Remove this line if you have no Prometheus Operator.
 - https://github.com/etcdbackup/etcdbackup//kubernetes/backups/talos/components/monitoring?ref=v0.1.0
 configMapGenerator:
 - name: etcdbackup
