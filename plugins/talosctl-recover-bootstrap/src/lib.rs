@@ -140,7 +140,7 @@ async fn restore(
             ui.lines([back])?;
             ui.report(&command_line("next: ", &next))?;
             // Otherwise they notice the restore.
-            if !request.raises_revision() {
+            if request.keep_revision {
                 let restarting = restart_kubelets(&talos, &nodes, observer);
                 ui.wait_for("restarting the kubelets", restarting).await?;
             }

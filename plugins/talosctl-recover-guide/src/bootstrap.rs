@@ -61,8 +61,7 @@ impl Guide<'_> {
                 },
             )
         })??;
-        let notice = request.raises_revision();
-        self.finish(outcome, notice, &observer).await?;
+        self.finish(outcome, &observer).await?;
         Ok(true)
     }
 
@@ -82,8 +81,7 @@ impl Guide<'_> {
         let outcome = self
             .unless_stopped(work, "the other nodes continue to join")
             .await??;
-        let notice = !self.cli.limits.keep_revision;
-        self.finish(outcome, notice, &observer).await
+        self.finish(outcome, &observer).await
     }
 
     async fn choose_target<'s>(
@@ -102,11 +100,10 @@ impl Guide<'_> {
         }
     }
 
-    /// Reports the result. Unless all clients `notice` the restore, the kubelets have to restart.
+    /// Reports the result. At the old revision, the kubelets do not notice the restore and have to restart.
     async fn finish(
         &self,
         outcome: BootstrapOutcome,
-        notice: bool,
         observer: &TerminalObserver<'_>,
     ) -> Result<(), Failure> {
         let BootstrapOutcome::Restored { members, nodes } = outcome else {
@@ -115,7 +112,7 @@ impl Guide<'_> {
         let members = members.join(", ");
         self.say(&wrapped("etcd is back. Voting members: ", "  ", &members));
         let restart = kubelet_restart(&nodes);
-        if notice {
+        if !self.cli.limits.keep_revision {
             let text = format!(
                 "All clients notice the restore and read everything again. If a node stays NotReady, restart its kubelet: `{restart}`"
             );

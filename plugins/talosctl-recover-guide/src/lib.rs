@@ -9,6 +9,7 @@ mod questions;
 mod quiet;
 mod result;
 mod save;
+mod unrestored;
 mod wipe;
 
 use std::cell::OnceCell;
@@ -150,7 +151,7 @@ impl Guide<'_> {
         self.say(INTRODUCTION);
         let specified = self.specified_file().await?;
         let backup = specified.as_ref().map(|input| &input.facts);
-        let state = self.survey(backup, None).await?;
+        let state = self.check_nodes(backup, None).await?;
         match state.stage() {
             Stage::Healthy => {
                 let exit = self.check_result(false).await?;
@@ -162,6 +163,7 @@ impl Guide<'_> {
             Stage::New => self.replace_new_etcd(&state, specified).await,
             Stage::Join(node) => {
                 self.join(&state, node).await?;
+                unrestored::forget(&self.talos.context);
                 self.check_result(!self.cli.dry_run).await
             }
             Stage::Repair => Ok(self.repair(&state, backup)),
@@ -197,6 +199,10 @@ impl Guide<'_> {
         if !self.cli.dry_run {
             require_admin(self.talos)?;
         }
+        let specified = match specified {
+            None if discarded.is_none() => self.offer_unrestored().await?,
+            specified => specified,
+        };
         let backup = specified.as_ref().map(|input| &input.facts);
         let saved = self.save_databases(first, backup).await?;
         let input = match saved.newest.or(specified) {
@@ -204,7 +210,7 @@ impl Guide<'_> {
             None => self.choose_backup().await?,
         };
         self.file.get_or_init(|| input.facts.name.clone());
-        let mut state = self.survey(Some(&input.facts), Some(first)).await?;
+        let mut state = self.check_nodes(Some(&input.facts), Some(first)).await?;
         if matches!(state.stage(), Stage::Repair) {
             return Ok(self.repair(&state, Some(&input.facts)));
         }
@@ -215,21 +221,39 @@ impl Guide<'_> {
             return Ok(Exit::Done);
         };
         if self.bootstrap(&mut input, &state).await? {
+            unrestored::forget(&self.talos.context);
             self.check_result(true).await
         } else {
             Ok(Exit::Done)
         }
     }
 
-    /// Surveys all control plane nodes, including those in the backup, and shows the verdict. With
-    /// the `first` state, a verdict that allows a wipe is confirmed.
-    pub(crate) async fn survey(
+    /// Surveys all control plane nodes, and shows the verdict unless it is that of the `first` state.
+    async fn check_nodes(
         &self,
         backup: Option<&SnapshotFacts>,
         first: Option<&State>,
     ) -> Result<State, Failure> {
         let command = check_command("unrecoverable", backup);
         self.step("Check the control plane nodes", &command);
+        let state = self.survey(backup, first).await?;
+        let (survey, judgement) = (&state.survey, &state.judgement);
+        if first.is_some_and(|first| first.judgement == *judgement) {
+            self.say("Nothing has changed since the first check.\n");
+        } else {
+            self.say(&recovery_text::control_planes(survey, judgement));
+            self.say(&recovery_text::verdict(judgement));
+        }
+        Ok(state)
+    }
+
+    /// Surveys all control plane nodes, including those in the backup. With the `first` state, a verdict
+    /// that allows a wipe is confirmed.
+    pub(crate) async fn survey(
+        &self,
+        backup: Option<&SnapshotFacts>,
+        first: Option<&State>,
+    ) -> Result<State, Failure> {
         let confirm = first.map_or(Confirm::Skip, |first| Confirm::Since {
             survey: &first.survey,
             judgement: &first.judgement,
@@ -239,8 +263,6 @@ impl Guide<'_> {
         let beforehand = self.cli.recover.cluster.hints(backup);
         let work = survey_cluster(self.context, self.talos, &beforehand, confirm);
         let (survey, judgement) = self.unless_stopped(work, "nothing was changed").await?;
-        self.say(&recovery_text::control_planes(&survey, &judgement));
-        self.say(&recovery_text::verdict(&judgement));
         let same = first.filter(|first| first.judgement.agrees_with(&judgement));
         Ok(State {
             started: same.map_or(started, |first| first.started),
@@ -261,8 +283,7 @@ impl Guide<'_> {
         })
     }
 
-    /// Adds how to continue. The guide remembers nothing, and would suggest the newest backup again
-    /// instead of a saved database.
+    /// Adds how to continue with the same file. Otherwise, the guide would suggest the newest backup.
     fn with_next_run(&self, failure: Failure) -> Failure {
         let sources = self.file.get().map_or(&self.cli.sources[..], from_ref);
         let again = Command::new("talosctl-recover-guide").args(sources);

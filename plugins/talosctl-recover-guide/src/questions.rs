@@ -104,6 +104,10 @@ impl Questions {
     pub(crate) async fn confirm(&self, action: &str, cluster: &str) -> Result<(), Failure> {
         let question = format!("To {action}, type the name of the cluster");
         let typed = self.line(&question, None).await?;
+        if typed != cluster && ["", "n", "no"].contains(&typed.as_str()) {
+            let what = format!("stopped, because you did not confirm to {action}");
+            return Err(Failure::new(Exit::Usage, what));
+        }
         check_cluster_name(&typed, cluster)
     }
 }

@@ -10,7 +10,7 @@ use etcdbackup::recovery::{
 use etcdbackup_cli::{SnapshotInput, recommended_database, saved_databases};
 use talos_client::DownloadTimeouts;
 
-use crate::{Guide, State};
+use crate::{Guide, State, unrestored};
 
 /// The databases that a wipe may delete.
 pub(crate) struct Saved {
@@ -97,6 +97,9 @@ impl Guide<'_> {
         }
         let path = best.saved.path.display().to_string();
         let mut input = self.open(&path).await?;
+        if !self.cli.dry_run {
+            unrestored::remember(&self.talos.context, &path)?;
+        }
         // It was read from the cluster a moment ago.
         input.facts.author = SnapshotAuthor::Accepted;
         Ok(Some(input))

@@ -18,8 +18,12 @@ pub fn saved_databases(salvage: &Salvage) -> String {
             let first = format!("{}: copied the database file, not a snapshot: ", saved.node);
             text += &wrapped(&first, "  ", why);
         }
-        if let Observed::Unknown(unknown) = &saved.facts {
-            text += &wrapped(&format!("{}: ", saved.node), "  ", &unknown.reason);
+        let remark = match &saved.facts {
+            Observed::Is(facts) => facts.damage.first().or(facts.suspicions.first()),
+            Observed::Unknown(unknown) => Some(&unknown.reason),
+        };
+        if let Some(remark) = remark {
+            text += &wrapped(&format!("{}: ", saved.node), "  ", remark);
         }
     }
     for missed in &salvage.missed {
@@ -56,9 +60,8 @@ fn row(saved: &SalvagedMember) -> [String; 7] {
 }
 
 fn state(facts: &SnapshotFacts) -> String {
-    match (facts.damage.len(), facts.suspicions.len()) {
-        (0, 0) => "intact".to_owned(),
-        (0, warnings) => format!("intact, {warnings} warnings"),
-        (damaged, _) => format!("damaged ({damaged})"),
+    match facts.damage.len() {
+        0 => "intact".to_owned(),
+        damaged => format!("damaged ({damaged})"),
     }
 }

@@ -170,17 +170,9 @@ impl SnapshotInput {
         ui: &Ui,
     ) -> Result<(), Failure> {
         let facts = &mut self.facts;
-        // A raw copy is restored as it is, and a damaged snapshot not at all.
-        if facts.digest_holds != Some(true) || !facts.damage.is_empty() {
-            if choice == QuietChoice::default() {
-                return Ok(());
-            }
-            let what = format!(
-                "{} is not an intact snapshot, so nothing in it can be changed",
-                facts.name
-            );
-            return Err(Failure::new(Exit::Usage, what)
-                .hint("use a snapshot, or remove `--without-node` and `--sleep`"));
+        // A damaged snapshot is refused later, with its findings.
+        if facts.digest_holds == Some(false) || !facts.damage.is_empty() {
+            return Ok(());
         }
         let (file, name) = (duplicate(&self.file, &facts.name)?, facts.name.clone());
         let mut plan = blocking(move || QuietPlan::read(&file, &name, choice)).await?;

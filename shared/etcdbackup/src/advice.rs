@@ -12,6 +12,8 @@ use crate::shell::quote_word;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
     words: Vec<String>,
+    /// Names of nodes that answer, although the operator specified them as lost.
+    not_lost: Vec<String>,
 }
 
 impl Command {
@@ -19,6 +21,7 @@ impl Command {
     pub fn new(program: &str) -> Self {
         Self {
             words: program.split(' ').map(str::to_owned).collect(),
+            not_lost: Vec::new(),
         }
     }
 
@@ -36,9 +39,18 @@ impl Command {
         self
     }
 
+    /// Leaves out `--lost` for this node.
+    pub fn remove_lost(&mut self, name: &str) {
+        self.not_lost.push(name.to_owned());
+    }
+
     /// The words as they are typed in a shell.
     pub fn quoted_words(&self) -> Vec<String> {
-        let words = shared_flags::complete(&self.words, shared_flags::given());
+        let mut words = shared_flags::complete(&self.words, shared_flags::given());
+        let is_wrong = |pair: &[String]| pair[0] == "--lost" && self.not_lost.contains(&pair[1]);
+        while let Some(at) = words.windows(2).position(is_wrong) {
+            words.drain(at..at + 2);
+        }
         words.iter().map(|word| quote_word(word)).collect()
     }
 }

@@ -32,9 +32,7 @@ fn cluster(release: Release) -> World {
 /// Takes a snapshot, wipes all nodes and restores the snapshot on one of them. The others join.
 fn restore(world: &World) {
     ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }

@@ -65,6 +65,8 @@ pub(crate) struct Machine {
     pub(crate) booting_since: Instant,
     pub(crate) stage: MachineStage,
     pub(crate) is_on: bool,
+    /// Whether it can never be switched on again.
+    pub(crate) is_destroyed: bool,
     /// etcd's service, if it is loaded.
     pub(crate) etcd: Option<Service>,
     /// Time since etcd has been waiting for a cluster.
@@ -112,6 +114,7 @@ impl Machine {
             booting_since: Instant::now(),
             stage: MachineStage::Booting,
             is_on: true,
+            is_destroyed: false,
             etcd: None,
             waiting_since: None,
             passed: Duration::ZERO,

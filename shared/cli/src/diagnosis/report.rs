@@ -78,11 +78,12 @@ impl<'a> Report<'a> {
             Exit::No => Some(false),
             _ => None,
         };
-        let next = if assertion.is_verdict() {
+        let mut next = if assertion.is_verdict() {
             after_verdict(evidence, again)
         } else {
             after_checks(assertion, holds, evidence, &findings, again)
         };
+        remove_wrongly_lost(&mut next, evidence);
         Self {
             assertion,
             holds,
@@ -99,6 +100,16 @@ impl<'a> Report<'a> {
     /// The exit code.
     pub fn exit(&self) -> Exit {
         self.exit
+    }
+}
+
+/// A node that answers is not lost, whatever the operator specified.
+fn remove_wrongly_lost(next: &mut Advice, evidence: &Evidence<'_>) {
+    for node in evidence.seen().filter(|node| node.lost) {
+        for name in node.known_as.iter().chain(&node.hostname) {
+            let commands = next.commands.iter_mut();
+            commands.for_each(|command| command.remove_lost(name));
+        }
     }
 }
 

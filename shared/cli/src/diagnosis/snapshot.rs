@@ -117,7 +117,7 @@ fn digest(file: &SnapshotFacts) -> Finding {
         })
         .hint("use another backup"),
         None => Finding::warn("this is a raw copy of the etcd database, which has no SHA-256")
-            .hint("use a snapshot if you have one. Otherwise, restore this copy with `talosctl-recover-bootstrap --raw`"),
+            .hint("unless you have a snapshot that is as new, restore this copy. `talosctl-recover-bootstrap` needs `--raw` for it"),
     }
 }
 

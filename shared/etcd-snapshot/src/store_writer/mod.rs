@@ -46,8 +46,8 @@ use jiff::Timestamp;
 
 use super::bolt::{Database, FileKind, OpenDatabaseError, ReadAt};
 use super::check::{DigestStatus, verify_digest};
-use super::etcd::KeyValue;
-use super::finding::Finding;
+use super::etcd::{DatabaseSummary, KeyValue};
+use super::finding::{Finding, Severity};
 use super::meta::{Meta, TRAILER_BYTES};
 use contents::Contents;
 use page::PageWriter;
@@ -70,9 +70,9 @@ pub enum WriteStoreError {
     /// The snapshot cannot be opened.
     #[error(transparent)]
     Open(#[from] OpenDatabaseError),
-    /// A copy of a database file. It has no digest, so damage could go unnoticed.
-    #[error("a raw copy of a database has no digest to check")]
-    RawCopy,
+    /// There is neither a digest nor an intact structure, so a new digest would hide damage.
+    #[error("the file has no digest, and its structure is damaged")]
+    Unproven,
     /// The snapshot is damaged.
     #[error(transparent)]
     Damaged(#[from] Box<Finding>),
@@ -99,23 +99,28 @@ pub enum WriteStoreError {
 pub struct StoreWriter<S = File> {
     contents: Contents<S>,
     meta: Meta,
+    /// SHA-256 of a raw copy when its structure was checked. It replaces the missing digest.
+    raw_sha256: Option<String>,
 }
 
 impl<S: ReadAt> StoreWriter<S> {
     /// Plans a new store. `decide` is called once for each live key, in the order of revisions. `now`
-    /// becomes the new revision, in microseconds.
+    /// becomes the new revision, in microseconds. A raw copy of a database has no digest, so all its
+    /// pages and records are checked first.
     ///
     /// # Errors
-    /// The snapshot cannot be read, is damaged, or has no digest.
+    /// The snapshot cannot be read, is damaged, or has lost its digest.
     pub fn plan(
         snapshot: S,
         now: Timestamp,
         decide: impl FnMut(&KeyValue<'_>) -> Decision,
     ) -> Result<Self, WriteStoreError> {
         let database = Database::open(snapshot)?;
-        if database.file_kind() != FileKind::Streamed {
-            return Err(WriteStoreError::RawCopy);
-        }
+        let raw_sha256 = match database.file_kind() {
+            FileKind::Streamed => None,
+            FileKind::Raw => Some(check_raw_copy(&database)?),
+            FileKind::LostDigest => return Err(WriteStoreError::Unproven),
+        };
         if database.bucket(b"meta")?.is_none() {
             return Err(WriteStoreError::NotEtcd("bucket `meta` is missing"));
         }
@@ -130,7 +135,11 @@ impl<S: ReadAt> StoreWriter<S> {
             high_water_mark: pages.next,
             ..old
         };
-        Ok(Self { contents, meta })
+        Ok(Self {
+            contents,
+            meta,
+            raw_sha256,
+        })
     }
 
     /// Size in bytes, including the digest.
@@ -163,13 +172,15 @@ impl<S: ReadAt> StoreWriter<S> {
         let root = self.contents.write(&mut pages)?;
         let is_as_planned = (root, pages.next) == (self.meta.root, self.meta.high_water_mark);
         let digest = verify_digest(&self.contents.database).map_err(WriteStoreError::Read)?;
-        match digest {
-            DigestStatus::Correct(verified) if is_as_planned => {
-                out.seal()?;
-                Ok(verified.sha256)
-            }
-            _ => Err(WriteStoreError::Changed),
-        }
+        let sha256 = match digest {
+            DigestStatus::Correct(verified) => Some(verified.sha256),
+            DigestStatus::Absent(now) => self.raw_sha256.clone().filter(|checked| *checked == now),
+            DigestStatus::Invalid(_) => None,
+        };
+        let sha256 = sha256.filter(|_| is_as_planned);
+        let sha256 = sha256.ok_or(WriteStoreError::Changed)?;
+        out.seal()?;
+        Ok(sha256)
     }
 
     /// Both meta pages belong to the same transaction, like in every snapshot.
@@ -181,5 +192,15 @@ impl<S: ReadAt> StoreWriter<S> {
         let mut bytes = meta.to_bytes(page).to_vec();
         bytes.resize(self.meta.page_size as usize, 0);
         bytes
+    }
+}
+
+/// Checks the structure of a raw copy, and returns its SHA-256.
+fn check_raw_copy<S: ReadAt>(database: &Database<S>) -> Result<String, WriteStoreError> {
+    let digest = verify_digest(database).map_err(WriteStoreError::Read)?;
+    let worst = DatabaseSummary::read(database).findings.highest_severity();
+    match digest {
+        DigestStatus::Absent(sha256) if worst != Some(Severity::Damaged) => Ok(sha256),
+        _ => Err(WriteStoreError::Unproven),
     }
 }

@@ -288,10 +288,35 @@ fn a_snapshot_that_changes_after_the_plan_is_refused() {
 }
 
 #[test]
+fn a_raw_copy_gets_a_digest_only_if_it_is_intact_and_unchanged() {
+    let sound = store(4096, 300, 10);
+    let raw = sound.raw();
+    assert_eq!(live(&rewritten(&raw, |_| Decision::Keep)), live(&raw));
+    let mut damaged = raw.clone();
+    damaged[3 * 4096..4 * 4096].fill(0xff);
+    let refused = plan(&damaged, |_| Decision::Keep).map(drop);
+    assert!(
+        matches!(refused, Err(WriteStoreError::Unproven)),
+        "{refused:?}"
+    );
+    let file = tempfile::tempfile().unwrap();
+    file.write_all_at(&raw, 0).unwrap();
+    let store = StoreWriter::plan(&file, Timestamp::now(), |_| Decision::Keep).unwrap();
+    file.write_all_at(b"x", 4000).unwrap();
+    let refused = store.write_to(std::io::sink());
+    assert!(
+        matches!(refused, Err(WriteStoreError::Changed)),
+        "{refused:?}"
+    );
+}
+
+#[test]
 fn other_files_are_refused() {
     let refused = |file: &[u8]| plan(file, |_| Decision::Keep).map(drop).unwrap_err();
     let sound = store(4096, 3, 10);
-    assert!(matches!(refused(&sound.raw()), WriteStoreError::RawCopy));
+    let whole = sound.streamed();
+    let cut = refused(&whole[..whole.len() - 32]);
+    assert!(matches!(cut, WriteStoreError::Unproven), "{cut:?}");
     assert!(matches!(refused(b"x"), WriteStoreError::Open(_)));
     let mut forged = sound.clone();
     forged.put("meta", MARKS[1], &revision(i64::MAX - 5));

@@ -211,7 +211,7 @@ mod tests {
                 false,
                 Exit::Config,
                 "\"talos-access\" not found",
-                "Secret or ConfigMap",
+                "Secret, ConfigMap or key",
             ),
             (
                 account("Namespace is not allowed: n"),

@@ -25,10 +25,9 @@ use tokio::task::spawn_blocking;
 
 use crate::backup::panicked;
 use crate::failure::{Exit, Failure};
-use crate::recovery::bootstrap::{new_store, unchanged};
+use crate::recovery::bootstrap::new_store;
 use crate::recovery::parse_minor_version;
 use crate::recovery::quiet_restore::{QuietChoice, QuietPlan};
-use etcd_snapshot::bolt::FileKind;
 use etcd_snapshot::{CheckedSnapshot, check_snapshot};
 use folder::DrillFolder;
 
@@ -131,12 +130,10 @@ async fn run(
     let upload = options.read(true).write(true).create_new(true);
     let upload = upload.open(folder.join(UPLOAD)).map_err(unusable)?;
     let snapshot = snapshot.try_clone().map_err(unusable)?;
-    let is_raw = checked.file_kind == FileKind::Raw;
-    let bytes = is_raw.then_some(checked.bytes);
     let sha256 = checked.digest.sha256().map(str::to_owned);
-    let writing = spawn_blocking(move || write_upload(snapshot, (bytes, sha256), upload));
+    let writing = spawn_blocking(move || write_upload(snapshot, sha256, upload));
     let (upload, expected) = writing.await.map_err(|_| panicked())??;
-    server::restore(UPLOAD, is_raw, &plan.tools, folder).await?;
+    server::restore(UPLOAD, &plan.tools, folder).await?;
     let server = server::start(&plan.tools, folder).await?;
     let mut restored = begun.elapsed();
     let mut assertions = assertions::check_all(&server.client, &expected.summary).await;
@@ -158,20 +155,14 @@ async fn run(
     })
 }
 
-/// Writes the same file as a restore uploads, and checks it. `raw_bytes` is the size of a raw copy, which is
-/// restored as it is. `sha256` is the digest of the checked snapshot.
+/// Writes the same file as a restore uploads, and checks it. `sha256` is the digest of the checked snapshot.
 fn write_upload(
     snapshot: File,
-    (raw_bytes, sha256): (Option<u64>, Option<String>),
+    sha256: Option<String>,
     upload: File,
 ) -> Result<(File, CheckedSnapshot), Failure> {
-    let prepared = match raw_bytes {
-        Some(bytes) => unchanged(snapshot, bytes, sha256).map_err(|error| unprepared(&error))?,
-        None => {
-            let quiet = QuietPlan::read(&snapshot, "the snapshot", QuietChoice::default())?;
-            new_store(snapshot, Some(quiet), sha256).map_err(|error| unprepared(&error))?
-        }
-    };
+    let quiet = QuietPlan::read(&snapshot, "the snapshot", QuietChoice::default())?;
+    let prepared = new_store(snapshot, Some(quiet), sha256).map_err(|error| unprepared(&error))?;
     let mut out = BufWriter::with_capacity(CHUNK, &upload);
     let written = (prepared.write)(&mut out).and_then(|()| out.flush());
     written.map_err(|error| unprepared(&error))?;

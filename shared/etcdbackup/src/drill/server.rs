@@ -28,12 +28,7 @@ pub(super) struct DrillServer {
 }
 
 /// Restores the file `upload` in `folder`.
-pub(super) async fn restore(
-    upload: &str,
-    is_raw: bool,
-    tools: &EtcdTools,
-    folder: &Path,
-) -> Result<(), Failure> {
+pub(super) async fn restore(upload: &str, tools: &EtcdTools, folder: &Path) -> Result<(), Failure> {
     let mut arguments = vec![
         "snapshot".to_owned(),
         "restore".to_owned(),
@@ -41,9 +36,6 @@ pub(super) async fn restore(
         format!("--data-dir={DATA}"),
     ];
     arguments.extend(member());
-    if is_raw {
-        arguments.push("--skip-hash-check=true".to_owned());
-    }
     let mut process = DrillProcess::start(&tools.etcdutl, &arguments, folder)?;
     let status = loop {
         if let Some(status) = process.wait_a_moment().await {

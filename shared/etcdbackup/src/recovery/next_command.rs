@@ -16,7 +16,7 @@ pub fn guide_command(backup: &SnapshotFacts) -> Command {
 
 /// The restore of the backup on a node.
 pub fn bootstrap_command(node: &str, backup: &SnapshotFacts) -> Command {
-    let raw = backup.needs_skip_hash_check().then_some("--raw");
+    let raw = backup.is_raw().then_some("--raw");
     let gone = backup.quiet.iter().flat_map(|quiet| &quiet.changes.gone);
     let gone = gone.flat_map(|node| ["--without-node", node]);
     let command = Command::new("talosctl-recover-bootstrap -n").arg(node);

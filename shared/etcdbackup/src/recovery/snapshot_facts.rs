@@ -208,6 +208,8 @@ impl SnapshotFacts {
             let findings = summary.findings.kept().iter();
             findings
                 .filter(|finding| finding.rule.severity == severity)
+                // Every raw copy has this finding, and `digest_holds` shows it.
+                .filter(|finding| finding.rule.name != "digest-none")
                 .map(|finding| format!("{}: {finding}", finding.rule.name))
                 .collect()
         };
@@ -253,9 +255,8 @@ impl SnapshotFacts {
         Some(open.args(["--", "kubectl"]).args(command.split(' ')))
     }
 
-    /// Whether Talos must skip the hash check. Only a raw copy has no hash, and every other snapshot
-    /// must pass the check.
-    pub fn needs_skip_hash_check(&self) -> bool {
+    /// Whether this is a copy of a database file, which has no digest.
+    pub fn is_raw(&self) -> bool {
         self.digest_holds.is_none()
     }
 

@@ -164,8 +164,11 @@ impl Cluster<'_> {
             (1, _) => "is known to have",
             _ => "are known to have",
         };
-        let reason =
-            format!("{intact} of {members} {what} {have} intact data. A quorum needs {quorum}");
+        let data = match self.count(|one| *one == Condition::DamagedLog) {
+            0 => "intact data",
+            _ => "both an intact database and an intact log",
+        };
+        let reason = format!("{intact} of {members} {what} {have} {data}. A quorum needs {quorum}");
         let verdict = if intact >= quorum {
             Verdict::Blocked
         } else if intact + unknown >= quorum {

@@ -48,7 +48,7 @@ pub enum ProblemCause {
     #[error("there is no good backup")]
     NoBackup,
     /// The newest good backup is too old.
-    #[error("the newest good backup is {} old, more than {}", format_duration(*.age_seconds), format_duration(*.limit_seconds))]
+    #[error("the data in the newest good backup is {} old, more than {}", format_duration(*.age_seconds), format_duration(*.limit_seconds))]
     Stale {
         /// Its age.
         age_seconds: u64,

@@ -61,9 +61,7 @@ fn disaster(world: &World<impl S3Server>) {
         world.talos.stop_node(node).expect("a node that is off");
         world.talos.let_pass(node, HALF_AN_HOUR);
     }
-    for node in [0, 1] {
-        world.talos.wipe(node).expect("a wiped node");
-    }
+    world.talos.wipe_nodes([0, 1]).expect("a wiped node");
     for node in [0, 1] {
         let waits = world.talos.await_etcd(node, "Preparing");
         waits.expect("a node that waits");

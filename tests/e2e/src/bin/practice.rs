@@ -24,8 +24,8 @@ fn main() -> ExitCode {
     let wanted = std::env::var("DISASTER").unwrap_or_default();
     let Some(disaster) = choose(&wanted) else {
         let names: Vec<&str> = ALL.iter().map(|disaster| disaster.name).collect();
-        println!("There is no disaster `{wanted}`: {}", names.join(", "));
-        return ExitCode::from(2);
+        println!("Set DISASTER to one of these: {}", names.join(", "));
+        return ExitCode::from(if wanted == "list" { 0 } else { 2 });
     };
     println!("Starting a cluster with a real etcd, an S3 server and a backup, and breaking it…");
     let mut exercise = disaster.start();
@@ -41,7 +41,9 @@ fn main() -> ExitCode {
          export TALOSCONFIG={}\n\n\
          The shell below has all settings. To open another one: sh {shell}\n\
          Start with `talosctl-recover-check`. The backups are in s3://backups/prod, and key.txt\n\
-         decrypts them. `talos-sim help` lists what you can do to the machines. End with `exit`.\n",
+         decrypts them. `talos-sim help` lists what you can do to the machines.\n\n\
+         The cluster has an etcd, but no Kubernetes: kubectl and the checks of Kubernetes cannot work.\n\
+         End with `exit` when the verdict of `talosctl-recover-check` is `healthy`.\n",
         world.path("talosconfig").display(),
     );
     let mut shell = Command::new("sh").arg(&shell).spawn().expect("a shell");

@@ -8,8 +8,8 @@ use talos_sim::{Builder, Error, Fill, HeldUp, Replacement, Simulator};
 
 pub use exercise::Exercise;
 use strikes::{
-    back_up, damage, damage_newest_backup, flood, give_addresses, lose_time_server, retire_fourth,
-    start_time_server, stop, wipe, write_talosconfig,
+    back_up, damage, damage_newest_backup, destroy, flood, give_addresses, lose_time_server,
+    retire_fourth, start_time_server, wipe, write_talosconfig,
 };
 
 use crate::World;
@@ -161,7 +161,7 @@ pub const ALL: &[Disaster] = &[
         name: "two-of-three-dead",
         cause: "cp-2 and cp-3 were gone for good",
         verdict: "salvageable",
-        strike: |world| stop(world, 1..3),
+        strike: |world| destroy(world, 1..3),
         ..NONE
     },
     Disaster {
@@ -169,7 +169,7 @@ pub const ALL: &[Disaster] = &[
         cause: "cp-2 was gone for good, and one of two members is no quorum",
         verdict: "salvageable",
         build: |builder| builder.control_planes(2),
-        strike: |world| stop(world, 1..2),
+        strike: |world| destroy(world, 1..2),
         ..NONE
     },
     Disaster {
@@ -177,7 +177,7 @@ pub const ALL: &[Disaster] = &[
         cause: "cp-3, cp-4 and cp-5 were gone for good",
         verdict: "salvageable",
         build: |builder| builder.control_planes(5),
-        strike: |world| stop(world, 2..5),
+        strike: |world| destroy(world, 2..5),
         ..NONE
     },
     Disaster {

@@ -16,16 +16,12 @@ const HALF_AN_HOUR: Duration = Duration::from_secs(31 * 60);
 /// Maximum time until etcd accepts a change of its members.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-pub(super) fn stop(world: &World, mut nodes: Range<usize>) -> Result<(), Error> {
-    nodes.try_for_each(|node| world.talos.stop_node(node))
+pub(super) fn destroy(world: &World, mut nodes: Range<usize>) -> Result<(), Error> {
+    nodes.try_for_each(|node| world.talos.destroy_node(node))
 }
 
 pub(super) fn wipe(world: &World, nodes: Range<usize>) -> Result<(), Error> {
-    // Otherwise the first one would join the others again.
-    stop(world, nodes.clone())?;
-    for node in nodes.clone() {
-        world.talos.wipe(node)?;
-    }
+    world.talos.wipe_nodes(nodes.clone())?;
     for node in nodes {
         world.talos.await_etcd(node, "Preparing")?;
     }

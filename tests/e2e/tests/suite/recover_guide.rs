@@ -29,9 +29,7 @@ fn stored() -> World {
 }
 
 fn all_wiped(world: &World) {
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }
@@ -183,6 +181,34 @@ fn the_guide_saves_and_restores_the_last_database() {
     assert_eq!(world.talos.hash_live_keys(1).unwrap(), before);
 }
 
+/// The terminal was closed after the wipe, so nobody has read the command that continues.
+#[test]
+fn the_same_command_continues_with_the_saved_database() {
+    let world = stored();
+    world.fill(320);
+    let before = world.talos.hash_live_keys(0).unwrap();
+    let lost = salvageable(&world);
+    let mut first = guide(&world, &["--lost", &lost]);
+    first.expect("Restore this database").answer("");
+    first.expect("type the name of the cluster").answer("prod");
+    first.expect("Node to restore etcd on").answer("");
+    first.expect("type the name of the cluster").answer("no");
+    let transcript = ended(first, 2);
+    assert!(transcript.contains("did not confirm"), "{transcript}");
+    // Later checks would advise to save what is saved, and to restore a backup.
+    assert_eq!(transcript.matches("Verdict: salvageable").count(), 1);
+    assert!(!transcript.contains("No database survived"), "{transcript}");
+    let mut second = guide(&world, &["--lost", &lost]);
+    second.expect("has not restored it yet");
+    second.expect("Restore this database").answer("");
+    second.expect("Node to restore etcd on").answer("");
+    second.expect("type the name of the cluster").answer("prod");
+    ended(second, 0);
+    world.talos.await_healthy(1).unwrap();
+    assert_eq!(world.talos.hash_live_keys(1).unwrap(), before);
+    assert!(!world.path("prod-unrestored.txt").exists());
+}
+
 #[test]
 fn a_wrong_name_or_ctrl_c_changes_nothing() {
     let world = stored();
@@ -195,6 +221,7 @@ fn a_wrong_name_or_ctrl_c_changes_nothing() {
     // A database that the operator gives up is not saved.
     let first = world.talos.address(0);
     let mut stopped = guide(&world, &["--lost", &lost, "--lose-database", &first]);
+    stopped.expect("no: choose again").answer("no");
     stopped.expect("Number of the backup").keys("\u{3}");
     let transcript = ended(stopped, 130);
     assert!(!transcript.contains("Save the databases"), "{transcript}");
@@ -309,9 +336,7 @@ fn clusters_with_intact_data_are_repaired_and_not_restored() {
 fn a_new_empty_etcd_is_replaced_by_the_backup() {
     let world = stored();
     let before = world.talos.hash_live_keys(0).unwrap();
-    for node in [1, 2] {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes([1, 2]).unwrap();
     world.talos.leave_empty_folders(0).unwrap();
     for node in 0..3 {
         world.talos.await_healthy(node).unwrap();

@@ -17,9 +17,7 @@ fn dead() -> (World, u64) {
     world.revoke_short_leases();
     back_up(&world);
     let before = world.talos.hash_live_keys(0).unwrap();
-    for node in [1, 2] {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes([1, 2]).unwrap();
     for node in [1, 2] {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }

@@ -129,7 +129,7 @@ fn a_raw_copy_of_a_database_is_bootstrapped_without_the_hash() {
     let raw = raw.to_str().unwrap();
     refused(&bootstrap(&stubs, &[raw]), 65, "--raw");
     assert_eq!(changes(&stubs), []);
-    ok(&bootstrap(&stubs, &[raw, "--raw"]));
+    ok(&bootstrap(&stubs, &[raw, "--raw", "--keep-revision"]));
     assert_uploaded(&stubs, &bytes);
     assert_eq!(asked_for(&stubs), [request(true)]);
 }

@@ -38,6 +38,18 @@ impl Simulator {
         self.start_node(node)
     }
 
+    /// Wipes several nodes. All of them are switched off first, because a wiped one could join the others
+    /// again.
+    ///
+    /// # Errors
+    /// Like [`Simulator::wipe`].
+    pub fn wipe_nodes(&self, nodes: impl IntoIterator<Item = usize> + Clone) -> Result<(), Error> {
+        for node in nodes.clone() {
+            self.stop_node(node)?;
+        }
+        nodes.into_iter().try_for_each(|node| self.wipe(node))
+    }
+
     /// Leaves only empty folders in etcd's data directory and reboots the node. Talos takes them for
     /// data, and etcd starts a new cluster. Waits until apid is reachable.
     ///

@@ -63,11 +63,27 @@ impl Simulator {
         self.order(node, Order::Off)
     }
 
+    /// Cuts the power of a node for good.
+    ///
+    /// # Errors
+    /// Like [`Simulator::stop_node`].
+    pub fn destroy_node(&self, node: usize) -> Result<(), Error> {
+        self.node(node).machine().is_destroyed = true;
+        self.stop_node(node)
+    }
+
     /// Turns a node on again. Waits until apid is reachable.
     ///
     /// # Errors
-    /// When the simulator has stopped.
+    /// When it was destroyed, or the simulator has stopped.
     pub fn start_node(&self, node: usize) -> Result<(), Error> {
+        let machine = self.node(node);
+        if machine.machine().is_destroyed {
+            let name = &machine.name;
+            return Err(Error::new(format!(
+                "{name} does not power on, and its disk is unreadable"
+            )));
+        }
         self.order(node, Order::On)
     }
 

@@ -55,9 +55,7 @@ async fn bootstrap(simulator: &Simulator, node: usize, request: BootstrapRequest
 /// Creates three control plane nodes that wait for a bootstrap, with a scripted etcd.
 fn waiting() -> Simulator {
     let simulator = Simulator::builder().workers(1).start().unwrap();
-    for node in 0..3 {
-        simulator.wipe(node).unwrap();
-    }
+    simulator.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         simulator.await_etcd(node, "Preparing").unwrap();
     }

@@ -56,9 +56,7 @@ async fn is_taken_over(again: usize) -> bool {
     let simulator = with_etcd().start().unwrap();
     let good = snapshot(&simulator, 0).await;
     simulator.power_cut().unwrap();
-    for node in [1, 2] {
-        simulator.wipe(node).unwrap();
-    }
+    simulator.wipe_nodes([1, 2]).unwrap();
     wipe_and_restore(&simulator, 0, &good).await;
     voters(&simulator, 0, 3).await;
     simulator.fill(Fill::Objects(30)).unwrap();

@@ -10,7 +10,7 @@ pub(super) fn reachable(evidence: &Evidence<'_>) -> Vec<Finding> {
     let is_any_reached = evidence.seen().next().is_some();
     let ways_in = evidence.survey.ways_in.iter().map(|name| {
         Finding::warn(format!(
-            "{name} does not answer, but is not a control plane node"
+            "{name} does not answer, but etcd has no member there"
         ))
         .hint("if it is no longer used, remove it from the talosconfig")
     });

@@ -47,7 +47,7 @@ use wait_until_stable::wait_until_stable;
 pub use choose_target::suggested_target;
 pub use observer::BootstrapObserver;
 pub use preflight::needed_space;
-pub(crate) use prepare_upload::{new_store, unchanged};
+pub(crate) use prepare_upload::new_store;
 pub use request::{BootstrapRequest, BootstrapTimeouts};
 
 /// The result of a restore.
@@ -190,7 +190,7 @@ fn check_snapshot(request: &BootstrapRequest<'_>) -> Result<(), Failure> {
         (None, None) => {
             let what = format!("{name} is a raw copy of a database, which has no SHA-256 digest");
             return Err(Failure::new(Exit::Data, what).hint(Advice::new(
-                "use a snapshot if you have one. Otherwise, restore the copy without the hash check",
+                "unless you have a snapshot that is as new, restore this copy",
                 [bootstrap_command(request.node, facts)],
             )));
         }

@@ -41,7 +41,7 @@ pub(super) async fn prepare_upload(
     let unreadable = |error| cannot_read(name, &error);
     let file = request.file.try_clone().map_err(unreadable)?;
     let (quiet, sha256) = (request.facts.quiet.clone(), request.facts.sha256.clone());
-    if !request.raises_revision() {
+    if request.keep_revision {
         return unchanged(file, request.facts.bytes, sha256).map_err(unreadable);
     }
     let prepared = spawn_blocking(move || new_store(file, quiet, sha256)).await;
@@ -85,11 +85,7 @@ fn require_same(checked: Option<&str>, written: &str) -> io::Result<()> {
 }
 
 /// The file as it is. `sha256` is the digest of the checked file. Talos does not check that of a raw copy.
-pub(crate) fn unchanged(
-    file: File,
-    bytes: u64,
-    sha256: Option<String>,
-) -> io::Result<PreparedUpload> {
+fn unchanged(file: File, bytes: u64, sha256: Option<String>) -> io::Result<PreparedUpload> {
     let mut start = vec![0; START.min(usize::try_from(bytes).unwrap_or(START))];
     file.read_exact_at(&mut start, 0)?;
     Ok(PreparedUpload {

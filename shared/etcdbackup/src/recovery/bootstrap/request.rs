@@ -37,10 +37,3 @@ pub struct BootstrapRequest<'a> {
     /// Maximum duration of each step.
     pub limits: BootstrapTimeouts,
 }
-
-impl BootstrapRequest<'_> {
-    /// Whether etcd is restored at a higher revision than the snapshot's. A raw copy keeps its own.
-    pub fn raises_revision(&self) -> bool {
-        !self.keep_revision && self.facts.digest_holds == Some(true)
-    }
-}

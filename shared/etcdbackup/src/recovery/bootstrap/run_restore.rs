@@ -99,7 +99,8 @@ async fn send_request(
     (deadline, is_repeated): (Instant, bool),
 ) -> Result<bool, Failure> {
     loop {
-        let skip_hash_check = request.facts.needs_skip_hash_check();
+        // A new store always has a digest.
+        let skip_hash_check = request.keep_revision && request.facts.is_raw();
         let Err(error) = node.bootstrap_from_upload(skip_hash_check).await else {
             return Ok(true);
         };

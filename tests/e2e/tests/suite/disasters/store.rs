@@ -48,7 +48,7 @@ fn stale_backups_come_with_the_cause_of_the_failed_runs() {
     // Line breaks depend on the length of names.
     let shown: Vec<&str> = lines.split_whitespace().collect();
     let shown = shown.join(" ");
-    let stale = shown.find("stale: s3://backups/prod: the newest good backup is 5d");
+    let stale = shown.find("stale: s3://backups/prod: the data in the newest good backup is 5d");
     let repair = shown.find("when the cause of the failed runs below is repaired");
     let cause = shown.find("warning: the last run failed: ");
     assert!(

@@ -52,9 +52,7 @@ fn restored_at_once(world: &World, nodes: [usize; 2]) -> [Output; 2] {
 fn one_of_two_restores_on_the_same_node_succeeds_and_the_node_does_not_crash() {
     let world = backed_up();
     let before = world.talos.hash_live_keys(0).unwrap();
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     await_preparing(&world, 0..3);
     forget(&world);
     let boot = world.talos.boot_id(0);

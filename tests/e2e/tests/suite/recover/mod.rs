@@ -54,9 +54,7 @@ pub(crate) fn backed_up() -> World {
 /// Creates a cluster with a snapshot and then wipes all three nodes, which wait for a bootstrap.
 fn all_lost() -> World {
     let world = backed_up();
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }

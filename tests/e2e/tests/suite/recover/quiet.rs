@@ -37,9 +37,7 @@ fn burnt() -> World {
         world.talos.stop_node(node).unwrap();
         world.talos.let_pass(node, HALF_AN_HOUR);
     }
-    for node in [0, 1] {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes([0, 1]).unwrap();
     await_preparing(&world, [0, 1]);
     forget(&world);
     world
@@ -112,9 +110,7 @@ fn a_cluster_wakes_up_quietly_without_two_of_five_nodes() {
 #[test]
 fn a_second_run_restarts_the_kubelets_of_workers_that_are_newer_than_the_backup() {
     let world = with_workers(3);
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     await_preparing(&world, 0..3);
     forget(&world);
     let restarted = || -> Vec<String> {

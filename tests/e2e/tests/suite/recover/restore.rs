@@ -9,9 +9,7 @@ use crate::support::{code, refused};
 fn one_command_restores_all_keys_after_a_total_loss() {
     let world = backed_up();
     let before = world.talos.hash_live_keys(0).unwrap();
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }
@@ -138,9 +136,7 @@ fn a_restore_is_refused_while_a_node_has_old_data() {
     for node in 0..3 {
         world.talos.stop_node(node).unwrap();
     }
-    for node in [0, 1] {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes([0, 1]).unwrap();
     for node in 0..3 {
         world.talos.start_node(node).unwrap();
     }

@@ -107,7 +107,7 @@ fn salvage_copies_the_database_files_if_etcd_is_not_running() {
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }
-    ok(&bootstrap(&world, 0, &[&file, "--raw"]));
+    ok(&bootstrap(&world, 0, &[&file, "--raw", "--keep-revision"]));
     for node in 0..3 {
         world.talos.await_healthy(node).unwrap();
         let (hash, _) = world.talos.hash_kv(node).unwrap();
@@ -150,7 +150,12 @@ fn members_with_damaged_logs_are_saved_wiped_and_restored() {
     let all = nodes(&world, &[0, 1, 2]);
     let wipe = ["-n", &all, "--restore-from", &best, "--confirm", "prod"];
     ok(&run(&world, "talosctl-recover-wipe", &wipe));
-    ok(&bootstrap(&world, 0, &[&best, "--raw"]));
+    let restored = bootstrap(&world, 0, &[&best, "--raw"]);
+    ok(&restored);
+    // A raw copy is restored like a snapshot, and without a false alarm.
+    let shown = said(&restored);
+    assert!(shown.contains("raising etcd's revision"), "{shown}");
+    assert!(!shown.contains("may be damaged"), "{shown}");
     for node in 0..3 {
         world.talos.await_healthy(node).unwrap();
         assert_eq!(world.talos.hash_live_keys(node).unwrap(), newest);

@@ -152,9 +152,7 @@ fn a_second_run_finishes_after_a_kill_after_bootstrap() {
 fn an_old_control_plane_that_returns_after_a_restore_is_wiped_and_joins() {
     let world = backed_up();
     world.talos.stop_node(2).unwrap();
-    for node in [0, 1] {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes([0, 1]).unwrap();
     await_preparing(&world, [0, 1]);
     let third = world.talos.address(2);
     ok(&bootstrap(&world, 0, &["db.snapshot", "--lost", &third]));

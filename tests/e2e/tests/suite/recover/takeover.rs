@@ -11,9 +11,7 @@ fn a_second_restore_survives_a_lost_node_that_comes_back() {
     ok(&world.ours("talosctl-snapshot-take", &["-o", "later.snapshot"]));
     // cp-3 is lost with its disk, and the others are wiped.
     world.talos.stop_node(2).unwrap();
-    for node in [0, 1] {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes([0, 1]).unwrap();
     await_preparing(&world, [0, 1]);
     forget(&world);
     let [second, third] = [1, 2].map(|node| world.talos.address(node));

@@ -245,6 +245,8 @@ fn a_responding_node_that_is_specified_as_lost_is_an_error() {
             .1
             .contains("answers, although it is specified as lost")
     );
+    let next = value["next"]["commands"][0].as_str().unwrap();
+    assert!(!next.contains("--lost"), "{next}");
 }
 
 #[test]

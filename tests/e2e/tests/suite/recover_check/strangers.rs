@@ -31,9 +31,7 @@ pub(super) fn waiting(version: &str, config: &str) -> World {
         .machine_config(config)
         .cluster_name("prod");
     let world = world_with(talos.start().unwrap(), &["os:admin"]);
-    for node in 0..3 {
-        world.talos.wipe(node).unwrap();
-    }
+    world.talos.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }
