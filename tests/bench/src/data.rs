@@ -75,8 +75,7 @@ pub(crate) fn of_etcd(size: Size) -> PathBuf {
     path
 }
 
-/// A snapshot with this number of records, about 1 KiB each. Half of them are live, because each event was
-/// written twice.
+/// A snapshot with this number of records, about 1 KiB each. All of them are live.
 pub(crate) fn of_events(records: u64) -> PathBuf {
     let path = folder().join(format!("events-{records}.snapshot"));
     if path.exists() {
@@ -84,10 +83,8 @@ pub(crate) fn of_events(records: u64) -> PathBuf {
     }
     eprintln!("filling a real etcd with {records} records, once");
     let simulator = empty_etcd();
-    for _ in 0..2 {
-        let filled = simulator.fill(Fill::Events(records / 2));
-        filled.expect("a filled etcd");
-    }
+    let filled = simulator.fill(Fill::Events(records));
+    filled.expect("a filled etcd");
     let part = path.with_extension("part");
     save(&simulator, &part);
     fs::rename(part, &path).expect("a kept snapshot");

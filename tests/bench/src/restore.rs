@@ -144,9 +144,7 @@ impl Restore {
                 highest < MEMORY,
             ),
             Claim::new(
-                format!(
-                    "a restore of {RECORDS} records (1 GB, half of them live) needs less than {MEMORY} MiB"
-                ),
+                format!("a restore of {RECORDS} live records (1 GB) needs less than {MEMORY} MiB"),
                 format!("{:.0} MiB", self.peak_with_records),
                 self.peak_with_records < MEMORY,
             ),

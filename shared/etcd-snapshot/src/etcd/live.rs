@@ -1,8 +1,7 @@
 //! Finds the live keys in one pass over all records.
 //!
 //! Records are sorted by time, so only the end shows which one is the last of its key. To save
-//! memory, keys are stored as 128-bit hashes with random seeds. A table that has just grown is half
-//! empty, so this takes 30 to 60 bytes per key.
+//! memory, keys are stored as 96-bit hashes with random seeds. This takes about 35 bytes per key.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -54,7 +53,8 @@ fn chain(create_revision: i64, version: i64) -> u32 {
 /// sixteen small tables need less than a large one.
 const TABLES: usize = 16;
 
-type Table = HashMap<[u64; 2], LiveKey>;
+type Hash = [u32; 3];
+type Table = HashMap<Hash, LiveKey>;
 
 /// The live keys after all records so far.
 #[derive(Debug, Default)]
@@ -100,13 +100,17 @@ impl LiveKeys {
         records
     }
 
-    fn hash(&self, key: &[u8]) -> [u64; 2] {
-        self.seeds.each_ref().map(|seed| seed.hash_one(key))
+    fn hash(&self, key: &[u8]) -> Hash {
+        let [first, second] = self.seeds.each_ref().map(|seed| seed.hash_one(key));
+        [first as u32, (first >> 32) as u32, second as u32]
     }
 }
 
-fn table_of(hash: [u64; 2]) -> usize {
-    (hash[0] % TABLES as u64) as usize
+/// A table that has just doubled is more than half empty. The last one gets almost twice as many keys as
+/// the first, so they never double at the same time.
+fn table_of(hash: Hash) -> usize {
+    let place = (1.0 + f64::from(hash[0]) / 2_f64.powi(32)).log2();
+    ((place * TABLES as f64) as usize).min(TABLES - 1)
 }
 
 #[cfg(test)]
@@ -116,8 +120,15 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn an_entry_takes_24_bytes() {
-        assert_eq!(size_of::<([u64; 2], LiveKey)>(), 24);
+    fn a_key_takes_less_than_40_bytes() {
+        let mut live = LiveKeys::default();
+        for count in 1..=40_000_usize {
+            live.put(&count.to_le_bytes(), LiveKey::new(1, 1, 0, false));
+            // A table uses seven of eight places, and one more byte for each.
+            let places = live.tables.iter().map(Table::capacity).sum::<usize>() * 8 / 7;
+            let bytes = places * (size_of::<(Hash, LiveKey)>() + 1);
+            assert!(count < 20_000 || bytes < 40 * count, "{bytes} for {count}");
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Reads the content of an etcd database: records, leases, members and hashes.
 //!
 //! [`DatabaseSummary::read`] checks a database and returns everything that `etcdutl snapshot
-//! status` shows, and more. It keeps no values in memory, and takes 30 to 60 bytes for each live key.
+//! status` shows, and more. It keeps no values in memory, and takes about 35 bytes for each live key.
 //! [`for_each_record`] returns all records.
 
 mod age;

@@ -93,7 +93,7 @@ pub enum WriteStoreError {
     Write(#[from] io::Error),
 }
 
-/// A new store with all decisions made, ready to be written. Memory: 30 to 60 bytes for each live key
+/// A new store with all decisions made, ready to be written. Memory: about 35 bytes for each live key
 /// while it is planned, and one bit for each record afterwards.
 #[derive(Debug)]
 pub struct StoreWriter<S = File> {
