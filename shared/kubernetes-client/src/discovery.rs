@@ -22,6 +22,8 @@ pub struct ApiResource {
     pub group: String,
     /// Plural name, such as `deployments`.
     pub resource: String,
+    /// Kind, such as `Deployment`.
+    pub kind: String,
     /// Path of the list.
     pub path: String,
 }
@@ -69,6 +71,7 @@ fn listable(answer: APIResourceList, group: &str, path: &str) -> Vec<ApiResource
         group: group.to_owned(),
         path: format!("{path}/{}", resource.name),
         resource: resource.name,
+        kind: resource.kind,
     });
     resources.collect()
 }

@@ -20,6 +20,8 @@ const LIMIT: Duration = Duration::from_secs(180);
 const WIDGET: &str = "/registry/example.org/widgets/old";
 /// Kubernetes 1.26 removed this version.
 const AUTOSCALER: &str = "/registry/horizontalpodautoscalers/web/old";
+/// Kubernetes 1.25 removed this type.
+const POLICY: &str = "/registry/podsecuritypolicy/old";
 const GADGET: &str = "/registry/example.net/gadgets/old";
 const GADGETS: &str =
     "/registry/apiextensions.k8s.io/customresourcedefinitions/gadgets.example.net";
@@ -149,8 +151,8 @@ fn gadgets() -> Value {
     })
 }
 
-#[test]
-fn objects_that_the_api_server_cannot_decode_are_named() {
+/// A drill of the fixture with more keys.
+fn drill_with(values: &[(&str, Vec<u8>)]) -> (i32, Value) {
     let folder = tempfile::tempdir().unwrap();
     let snapshot = folder.path().join("before.snapshot");
     std::fs::write(&snapshot, e2e::kubernetes::fixture("before")).unwrap();
@@ -160,28 +162,47 @@ fn objects_that_the_api_server_cannot_decode_are_named() {
         .cluster_name("prod")
         .restored_from(&snapshot);
     let world = World::around(talos.start().unwrap());
+    for (key, value) in values {
+        std::fs::write(world.path("value"), value).unwrap();
+        let mut etcdctl = ETCD_3_6.ctl(&world.talos.etcd_endpoints()[0]);
+        etcdctl.stdin(std::fs::File::open(world.path("value")).unwrap());
+        printed(etcdctl.args(["put", key]));
+    }
+    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
+    drill(&world, "controlplane-documents.yaml")
+}
+
+#[test]
+fn a_definition_that_cannot_be_decoded_fails_the_drill() {
+    let (exit, report) = drill_with(&[(GADGETS, b"{".to_vec())]);
+    assert_eq!(exit, 1, "{report:#}");
+    let found = found(&report, "customresourcedefinitions.apiextensions.k8s.io");
+    assert_eq!(found["outcome"], "failed", "{found}");
+}
+
+#[test]
+fn objects_that_the_api_server_cannot_decode_are_named() {
     let object = |version: &str, kind: &str| {
         let metadata = json!({"name": "old", "uid": "2"});
         json!({"apiVersion": version, "kind": kind, "metadata": metadata})
     };
     let mut autoscaler = object("autoscaling/v2beta2", "HorizontalPodAutoscaler");
     autoscaler["metadata"]["namespace"] = "web".into();
-    for (key, value) in [
-        (WIDGET, object("example.org/v0", "Widget")),
-        (AUTOSCALER, autoscaler),
-        (GADGETS, gadgets()),
-        (GADGET, object("example.net/v1", "Gadget")),
-    ] {
-        let mut etcdctl = ETCD_3_6.ctl(&world.talos.etcd_endpoints()[0]);
-        printed(etcdctl.args(["put", key, &value.to_string()]));
-    }
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
-    let (exit, report) = drill(&world, "controlplane-documents.yaml");
+    let json = |value: Value| value.to_string().into_bytes();
+    let policy = b"k8s\0\x0a\x23\x0a\x0epolicy/v1beta1\x12\x11PodSecurityPolicy\x12\x00";
+    let (exit, report) = drill_with(&[
+        (WIDGET, json(object("example.org/v0", "Widget"))),
+        (AUTOSCALER, json(autoscaler)),
+        (GADGETS, json(gadgets())),
+        (GADGET, json(object("example.net/v1", "Gadget"))),
+        (POLICY, policy.to_vec()),
+    ]);
     assert_eq!(exit, 1, "{report:#}");
     for (name, outcome, key) in [
         ("widgets.example.org", "failed", WIDGET),
         ("horizontalpodautoscalers.autoscaling", "failed", AUTOSCALER),
         ("gadgets.example.net", "skipped", GADGET),
+        ("PodSecurityPolicy.policy", "skipped", POLICY),
     ] {
         let found = found(&report, name);
         assert_eq!(found["outcome"], outcome, "{found}");

@@ -74,10 +74,15 @@ fn row(drill: &DrillRecord) -> [String; 8] {
         Value::String(text) => text.clone(),
         value => value.to_string(),
     };
+    let checks = report["assertions"].as_array().into_iter().flatten();
+    let result = match checks.filter(|one| one["outcome"] == "skipped").count() {
+        0 => drill.record.verdict.to_string(),
+        skipped => format!("{} ({skipped} skipped)", drill.record.verdict),
+    };
     let seconds = report["restore_seconds"].as_f64();
     [
         at.map_or_else(|| "-".to_owned(), |at| format!("{at:.0}")),
-        drill.record.verdict.to_string(),
+        result,
         seconds.map_or_else(|| "-".to_owned(), |seconds| format!("{seconds:.0}s")),
         cell(&report["etcd"]),
         cell(&report["kubernetes"]["version"]),

@@ -10,10 +10,11 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use kubernetes_client::{ApiServer, KubeError, KubectlOptions};
+use kubernetes_client::{ApiServer, KubeError, KubeErrorCause, KubectlOptions, ListContent};
+use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 
-use super::assertions::Assertion;
+use super::assertions::{Assertion, AssertionOutcome};
 use super::objects::{ReadObjects, read_objects};
 use super::process::DrillProcess;
 use super::server::CLIENT_SOCKET;
@@ -32,6 +33,7 @@ const TYPES_ARE_KNOWN: [&str; 3] = [
     "poststarthook/crd-informer-synced",
     "poststarthook/start-apiextensions-controllers",
 ];
+const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 /// It creates the certificate and the key at its start. The key also signs tokens of ServiceAccounts, which
 /// nobody gets. It does not publish its address, but needs one that is not from loopback.
 const ARGUMENTS: [&str; 17] = [
@@ -80,6 +82,8 @@ pub struct KubeApiserver {
 pub(super) struct RunningApiServer {
     api: ApiServer,
     process: DrillProcess,
+    /// Why it cannot read the CustomResourceDefinitions. Then it never knows all types.
+    unreadable_types: Option<String>,
 }
 
 impl KubeApiserver {
@@ -111,8 +115,12 @@ impl KubeApiserver {
         let mut process = DrillProcess::start(&self.program, &arguments, folder)?;
         let begun = Instant::now();
         loop {
-            if let Some(api) = connect(&options).await {
-                return Ok(RunningApiServer { api, process });
+            if let Some((api, unreadable_types)) = connect(&options).await {
+                return Ok(RunningApiServer {
+                    api,
+                    process,
+                    unreadable_types,
+                });
             }
             let ended = process.wait_a_moment().await;
             let ended = ended.map(|status| format!("stopped ({status})"));
@@ -140,14 +148,19 @@ fn kubeconfig(port: u16, token: &str) -> Json {
     })
 }
 
-/// A client, as soon as the server knows all types.
-async fn connect(options: &KubectlOptions) -> Option<ApiServer> {
+/// A client, as soon as the server knows all types, or with the reason why it never will.
+async fn connect(options: &KubectlOptions) -> Option<(ApiServer, Option<String>)> {
     let api = options.connect().await.ok()?.api;
     let failing = api.readiness().await.ok()?.failing;
     let is_early = failing
         .iter()
         .any(|check| TYPES_ARE_KNOWN.contains(&check.as_str()));
-    (!is_early).then_some(api)
+    if !is_early {
+        return Some((api, None));
+    }
+    let listed = api.list::<IgnoredAny, ()>(DEFINITIONS, ListContent::Metadata, |_| None);
+    let error = listed.await.err()?;
+    (error.cause() == KubeErrorCause::Answer).then(|| (api, Some(error.reason().to_owned())))
 }
 
 impl RunningApiServer {
@@ -157,6 +170,16 @@ impl RunningApiServer {
         store: File,
         has_keys: bool,
     ) -> Result<(ReadObjects, Vec<Assertion>), Failure> {
+        if let Some(reason) = &self.unreadable_types {
+            let failed = Assertion {
+                name: "customresourcedefinitions.apiextensions.k8s.io".to_owned(),
+                outcome: AssertionOutcome::Failed,
+                detail: format!("kube-apiserver never becomes ready: {reason}"),
+                keys: Vec::new(),
+            };
+            let read = ReadObjects::start(&self.api).await;
+            return Ok((read.map_err(|error| self.failed(error))?, vec![failed]));
+        }
         read_objects(&self.api, store, has_keys, |error| self.failed(error)).await
     }
 

@@ -4,7 +4,7 @@
 //! Then each object of this type is read separately, to find it.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::File;
 use std::pin::pin;
 
@@ -22,7 +22,7 @@ use crate::backup::panicked;
 use crate::failure::Failure;
 use crate::recovery::each_object;
 use etcd_snapshot::encryption::{EncryptedValue, Provider};
-use etcd_snapshot::kubernetes::{ObjectKey, ParsedKey};
+use etcd_snapshot::kubernetes::{ObjectKey, ParsedKey, StoredValue};
 
 /// Number of concurrent requests.
 const AT_ONCE: usize = 8;
@@ -50,8 +50,23 @@ pub struct ReadObjects {
     pub encrypted: usize,
 }
 
+impl ReadObjects {
+    /// No objects yet.
+    pub(super) async fn start(api: &ApiServer) -> Result<Self, KubeError> {
+        let version: Json = api.get("/version").await?;
+        let version = version["gitVersion"].as_str().unwrap_or_default();
+        Ok(Self {
+            version: version.to_owned(),
+            ..Self::default()
+        })
+    }
+}
+
 /// Types such as `deployments.apps`. Those that cannot be listed have a resource.
 type ListedTypes = HashMap<String, Option<ApiResource>>;
+
+/// API groups and kinds.
+type ServedKinds = HashSet<(String, String)>;
 
 /// Why an object was not read.
 type Obstacle = (AssertionOutcome, Cow<'static, str>);
@@ -105,17 +120,13 @@ pub(super) async fn read_objects(
 }
 
 /// Lists all types.
-async fn list_types(api: &ApiServer) -> Result<(ReadObjects, ListedTypes), KubeError> {
-    let version: Json = api.get("/version").await?;
-    let mut read = ReadObjects {
-        version: version["gitVersion"]
-            .as_str()
-            .unwrap_or_default()
-            .to_owned(),
-        ..ReadObjects::default()
-    };
-    let mut types = HashMap::new();
+async fn list_types(
+    api: &ApiServer,
+) -> Result<(ReadObjects, (ListedTypes, ServedKinds)), KubeError> {
+    let mut read = ReadObjects::start(api).await?;
+    let (mut types, mut kinds) = (HashMap::new(), HashSet::new());
     for resource in api.list_stored_types().await? {
+        kinds.insert((resource.group.clone(), resource.kind.clone()));
         // Events are stored once, in the core group, and ComponentStatuses not at all.
         if resource.group == "events.k8s.io" || resource.resource == "componentstatuses" {
             continue;
@@ -142,19 +153,24 @@ async fn list_types(api: &ApiServer) -> Result<(ReadObjects, ListedTypes), KubeE
             },
         }
     }
-    Ok((read, types))
+    Ok((read, (types, kinds)))
 }
 
 /// Finds the objects that were not listed. The number is that of encrypted objects that were.
 fn find_unlisted(
     store: &File,
-    types: &ListedTypes,
+    (types, kinds): &(ListedTypes, ServedKinds),
     has_keys: bool,
 ) -> Result<(usize, Vec<UnlistedObject>), Failure> {
     let (mut listed, mut unlisted) = (0, Vec::new());
     each_object(store, "the restored snapshot", |entry| {
-        let (ParsedKey::Object(object), true) = (entry.key, entry.live) else {
-            return;
+        let object = match entry.key {
+            _ if !entry.live => return,
+            ParsedKey::Object(object) => object,
+            ParsedKey::Other => {
+                unlisted.extend(find_removed(entry.etcd_key, entry.value, kinds));
+                return;
+            }
         };
         let (resource, encrypted) = (object.full_resource(), EncryptedValue::parse(entry.value));
         let served = types.get(&resource);
@@ -178,6 +194,23 @@ fn find_unlisted(
         });
     })?;
     Ok((listed, unlisted))
+}
+
+/// An object of a built-in type that neither this program nor the server knows, such as a PodSecurityPolicy.
+/// It is only named, because upgrades leave such objects behind for ever. Internal keys of the server have
+/// types of the core group.
+fn find_removed(etcd_key: &[u8], value: &[u8], kinds: &ServedKinds) -> Option<UnlistedObject> {
+    let StoredValue::Protobuf(envelope) = StoredValue::parse(value) else {
+        return None;
+    };
+    let ((group, _), kind) = (envelope.api_version.split_once('/')?, envelope.kind);
+    let is_served = kinds.contains(&(group.to_owned(), kind.to_owned()));
+    (!is_served).then(|| UnlistedObject {
+        resource: format!("{kind}.{group}"),
+        etcd_key: String::from_utf8_lossy(etcd_key).into_owned(),
+        is_encrypted: false,
+        path: Err((AssertionOutcome::Skipped, NO_TYPE.into())),
+    })
 }
 
 /// Why nobody can expect that the server decrypts a value.
