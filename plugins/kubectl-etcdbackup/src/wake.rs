@@ -1,6 +1,7 @@
 //! `wake`: wakes up what a restore has put to sleep.
 
 use clap::Args;
+use etcdbackup::advice::{Advice, Command};
 use etcdbackup::failure::{Exit, Failure};
 use etcdbackup::recovery::quiet_restore::{Sleeper, find_sleepers, is_like, wake_up};
 use etcdbackup_cli::table::table;
@@ -34,6 +35,7 @@ async fn show_or_wake(
 ) -> Result<Exit, Failure> {
     let api = kubernetes.client()?.connect().await?.api;
     let mut sleepers = find_sleepers(&api).await?;
+    check_names(&sleepers, flags)?;
     sleepers.retain(|sleeper| is_chosen(sleeper, flags, kubernetes));
     if sleepers.is_empty() {
         context.ui.note("nothing sleeps");
@@ -53,14 +55,29 @@ async fn show_or_wake(
     for sleeper in &sleepers {
         match wake_up(&api, sleeper).await {
             Ok(()) => context.ui.lines([format!("{} awake", sleeper.object)])?,
-            Err(failure) if failure.exit == Exit::Temporary => {
+            Err(failure) if failure.exit == Exit::Unreachable => return Err(failure),
+            // A policy may refuse one object and accept the others.
+            Err(failure) => {
                 context.ui.failure(&failure);
                 exit = failure.exit;
             }
-            Err(failure) => return Err(failure),
         }
     }
     Ok(exit)
+}
+
+/// A name with a typing error would leave its workload asleep.
+fn check_names(sleepers: &[Sleeper], flags: &Wake) -> Result<(), Failure> {
+    let sleeps = |wanted: &&String| sleepers.iter().any(|one| is_like(wanted, &one.name));
+    let unknown = flags.workloads.iter().find(|wanted| !sleeps(wanted));
+    match unknown.filter(|_| !sleepers.is_empty()) {
+        None => Ok(()),
+        Some(unknown) => {
+            let list = Command::new("kubectl etcdbackup wake");
+            let hint = Advice::new("specify it as NAMESPACE/NAME. See what sleeps", [list]);
+            Err(Failure::new(Exit::Usage, format!("`{unknown}` does not sleep")).hint(hint))
+        }
+    }
 }
 
 fn is_chosen(sleeper: &Sleeper, flags: &Wake, kubernetes: &KubernetesFlags) -> bool {

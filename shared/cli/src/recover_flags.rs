@@ -109,7 +109,7 @@ pub struct RestoreFlags {
     /// Restore etcd at the snapshot's own revision
     ///
     /// By default, the revision is raised, so that all clients notice the restore and read
-    /// everything again.
+    /// everything again. This flag includes `--as-is`.
     #[arg(long, hide_short_help = true)]
     pub keep_revision: bool,
     /// Restore without this node's pods (repeatable)

@@ -50,6 +50,8 @@ impl From<i32> for MachineType {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterMember {
+    /// Name of its Node in Kubernetes.
+    pub node_name: String,
     /// Host name.
     pub hostname: String,
     /// Addresses.
@@ -247,7 +249,8 @@ impl Node<'_> {
             .await?;
         Ok(specs
             .into_iter()
-            .map(|(_, spec)| ClusterMember {
+            .map(|(node_name, spec)| ClusterMember {
+                node_name,
                 hostname: spec.hostname,
                 addresses: addresses(&spec.addresses),
                 machine_type: spec.machine_type.into(),

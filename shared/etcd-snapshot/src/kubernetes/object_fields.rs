@@ -80,11 +80,20 @@ impl<'a> ObjectFields<'a> {
         self.values(path).pop()?.number()
     }
 
+    /// Keys and texts of a map, such as the labels.
+    pub fn entries(&self, path: &str) -> Vec<(&str, &str)> {
+        let entries = self.values(path).into_iter();
+        let entries = entries.filter_map(FieldValue::bytes).map(|entry| {
+            let text = |number| find_field(entry, number).and_then(FieldValue::text);
+            (text(1).unwrap_or_default(), text(2).unwrap_or_default())
+        });
+        entries.collect()
+    }
+
     /// The text in an entry of a map, such as a label.
     pub fn entry(&self, path: &str, key: &str) -> Option<&str> {
-        let entries = self.values(path).into_iter();
-        let mut entries = entries.filter(|entry| key_of(*entry) == key.as_bytes());
-        find_field(entries.next()?.bytes()?, 2)?.text()
+        let mut entries = self.entries(path).into_iter();
+        entries.find_map(|(own, text)| (own == key).then_some(text))
     }
 
     /// Sets a field to one value. If the path leads through a list, only its last item stays.

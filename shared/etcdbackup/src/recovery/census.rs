@@ -227,6 +227,7 @@ mod tests {
         let mut census = Census::default();
         census.add_members(NameSource::Snapshot, &[member("cp-1", "10.0.0.2")]);
         census.add_discovered(&[ClusterMember {
+            node_name: String::new(),
             hostname: "cp-1".to_owned(),
             addresses: vec!["10.0.0.9".to_owned()],
             machine_type: MachineType::ControlPlane,
@@ -238,6 +239,7 @@ mod tests {
     fn workers_and_members_that_never_started_are_skipped() {
         let mut census = Census::default();
         census.add_discovered(&[ClusterMember {
+            node_name: String::new(),
             hostname: "w".to_owned(),
             addresses: vec!["10.0.0.7".to_owned()],
             machine_type: MachineType::Worker,

@@ -4,7 +4,7 @@
 //! this only proposes nodes, and the operator decides.
 
 use std::collections::BTreeSet;
-use std::slice::from_ref;
+use std::iter::once;
 
 use futures::{StreamExt, stream};
 
@@ -32,8 +32,8 @@ impl QuietPlan {
         let machines: Vec<&ClusterMember> = lists.flatten().collect();
         let mut asked = Vec::new();
         for (node, addresses) in &self.nodes {
-            let names = [from_ref(node), addresses].concat();
-            let machine = machines.iter().find(|machine| is_called(machine, &names));
+            let machine = machines.iter().find(|machine| machine.node_name == *node);
+            let names = names_of(node, addresses, &machines);
             if machine.is_none() || self.changes.gone.contains(node) {
                 let own = machine.and_then(|machine| machine.addresses.first());
                 asked.push((node.clone(), names, own.cloned()));
@@ -52,12 +52,8 @@ impl QuietPlan {
             }
         }
         let is_new = |machine: &&ClusterMember| {
-            let mut nodes = self.nodes.iter();
-            let is_known = nodes.any(|(node, addresses)| {
-                let names = [from_ref(node), addresses].concat();
-                is_called(machine, &names)
-            });
-            machine.machine_type == MachineType::Worker && !is_known
+            machine.machine_type == MachineType::Worker
+                && !self.nodes.contains_key(&machine.node_name)
         };
         // Any etcd can be restored, also one without Kubernetes.
         if !self.nodes.is_empty() {
@@ -70,9 +66,14 @@ impl QuietPlan {
     }
 }
 
-fn is_called(machine: &ClusterMember, names: &[String]) -> bool {
-    let mut own = machine.addresses.iter().chain([&machine.hostname]);
-    own.any(|name| names.contains(name))
+/// The name of a node, and those of its addresses that no machine with another Node has by now.
+fn names_of(node: &str, addresses: &[String], machines: &[&ClusterMember]) -> Vec<String> {
+    let is_taken = |address: &&String| {
+        let mut others = machines.iter().filter(|machine| machine.node_name != node);
+        others.any(|machine| machine.addresses.contains(address))
+    };
+    let own = addresses.iter().filter(|address| !is_taken(address));
+    once(node.to_owned()).chain(own.cloned()).collect()
 }
 
 /// Whether the machine of a node answers. `address` is the one that Talos knows.
@@ -114,6 +115,20 @@ fn still_runs(node: &str) -> Failure {
 mod tests {
     use super::*;
     use crate::recovery::observed::Unknown;
+
+    #[test]
+    fn a_new_machine_at_the_address_of_an_old_node_is_not_that_node() {
+        let addresses = vec!["10.0.0.7".to_owned()];
+        let machine = ClusterMember {
+            node_name: "talos-new".to_owned(),
+            hostname: "talos-new".to_owned(),
+            addresses: addresses.clone(),
+            machine_type: MachineType::Worker,
+        };
+        let names = |node| names_of(node, &addresses, &[&machine]);
+        assert_eq!(names("talos-old"), ["talos-old"]);
+        assert_eq!(names("talos-new"), ["talos-new", "10.0.0.7"]);
+    }
 
     #[test]
     fn a_machine_that_refuses_our_certificate_still_runs() {

@@ -11,6 +11,7 @@ mod compare_machines;
 mod plan;
 mod sleep;
 mod wake;
+mod webhooks;
 
 pub use actors::is_like;
 pub use plan::{QuietChanges, QuietChoice, QuietPlan};

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::mem::take;
 use std::ops::ControlFlow;
 
 use jiff::Timestamp;
 use serde::Serialize;
 
 use super::actors::{find_actor, is_like};
-use super::sleep::{put_to_sleep, relax_webhooks};
+use super::sleep::{is_asleep, put_to_sleep, relax_webhooks};
+use super::webhooks::{WebhookName, Webhooks};
 use crate::backup::name_source;
 use crate::clock;
 use crate::failure::{Exit, Failure};
@@ -20,8 +20,8 @@ use etcd_snapshot::kubernetes::{KeyFormat, ObjectFields, ObjectKey, ParsedKey, S
 use etcd_snapshot::protobuf::FieldValue;
 use etcd_snapshot::store_writer::Decision;
 
-/// Number of times that the objects are read. A webhook depends on an endpoint, that on a pod, that on
-/// a ReplicaSet, and that on a Deployment. Each pass finds at least one more of them.
+/// Number of times that the objects are read. An endpoint depends on a pod, that on a ReplicaSet, and that
+/// on a Deployment. Each pass finds at least one more of them.
 const PASSES: usize = 6;
 /// Leases of the old leaders. The new ones would wait until they expire.
 const LEADERS: [&str; 2] = ["kube-controller-manager", "kube-scheduler"];
@@ -54,7 +54,7 @@ pub struct QuietChanges {
     pub asleep: BTreeMap<String, &'static str>,
     /// ReplicaSets, Jobs and pods of these workloads.
     pub owned: BTreeSet<String>,
-    /// Configurations of webhooks that would reject every pod. They are ignored while they do not answer.
+    /// Configurations of webhooks that would keep pods from starting. They are ignored while they do not answer.
     pub relaxed: BTreeSet<String>,
     /// Whether leases of API servers, controllers and schedulers are left out, which no longer run.
     pub old_leases: bool,
@@ -75,9 +75,14 @@ pub struct QuietPlan {
     /// All nodes with their addresses.
     #[serde(skip)]
     pub(super) nodes: BTreeMap<String, Vec<String>>,
-    /// Services with a pod that stays, after the last pass and in this one.
+    /// Services with a pod that stays.
     #[serde(skip)]
-    answering: [BTreeSet<String>; 2],
+    answering: BTreeSet<String>,
+    #[serde(skip)]
+    webhooks: Webhooks,
+    /// Known after the last pass.
+    #[serde(skip)]
+    blocking: BTreeSet<WebhookName>,
     #[serde(skip)]
     choice: QuietChoice,
     #[serde(skip)]
@@ -115,15 +120,16 @@ impl QuietPlan {
         let mut plan = Self {
             changes: QuietChanges::default(),
             nodes: BTreeMap::new(),
-            answering: Default::default(),
+            answering: BTreeSet::new(),
+            webhooks: Webhooks::default(),
+            blocking: BTreeSet::new(),
             choice,
             key_format: objects.key_format().clone(),
             now: clock::now(),
         };
         for _ in 0..PASSES {
             let known = plan.known();
-            plan.answering[0] = take(&mut plan.answering[1]);
-            plan.changes.relaxed.clear();
+            plan.answering.clear();
             objects.for_each_live(|entry| {
                 plan.decide(&KeyValue {
                     key: entry.etcd_key,
@@ -137,7 +143,19 @@ impl QuietPlan {
             }
         }
         plan.check_choice()?;
+        plan.choose_webhooks();
         Ok(plan)
+    }
+
+    fn choose_webhooks(&mut self) {
+        let answers = |namespace: &str, name: &str| {
+            let service = label("Service", namespace, name);
+            self.answering.contains(&service)
+        };
+        self.blocking = self.webhooks.find_blocking(answers);
+        let labels = self.blocking.iter().map(|(configuration, _)| configuration);
+        let names = labels.filter_map(|label| label.split('/').nth(1));
+        self.changes.relaxed.extend(names.map(str::to_owned));
     }
 
     /// How much is known. The last pass finds nothing new.
@@ -147,7 +165,7 @@ impl QuietPlan {
             self.changes.moved.len(),
             self.changes.asleep.len(),
             self.changes.owned.len(),
-            self.answering[1].len(),
+            self.answering.len(),
         ]
     }
 
@@ -171,7 +189,7 @@ impl QuietPlan {
         if let Some(unknown) = self.choice.asleep.iter().find(|wanted| !sleeps(wanted)) {
             let what = format!("the snapshot has no running workload `{unknown}`");
             return Err(Failure::new(Exit::Usage, what).hint(
-                "specify a Deployment, StatefulSet, DaemonSet or CronJob as NAMESPACE/NAME",
+                "specify a Deployment, StatefulSet, DaemonSet, CronJob or Job as NAMESPACE/NAME",
             ));
         }
         Ok(())
@@ -196,6 +214,7 @@ impl QuietPlan {
                 "PersistentVolume" => Self::find_lost_volume,
                 "Deployment" | "StatefulSet" | "DaemonSet" | "CronJob" => Self::decide_workload,
                 "ReplicaSet" | "Job" => Self::decide_owned,
+                "Namespace" | "Service" => Self::find_labels,
                 "EndpointSlice" => Self::find_answering,
                 "ValidatingWebhookConfiguration" | "MutatingWebhookConfiguration" => {
                     Self::decide_webhooks
@@ -237,12 +256,15 @@ impl QuietPlan {
     }
 
     fn decide_pod(&mut self, key: &ObjectKey<'_>, pod: &mut ObjectFields<'_>) -> Step {
-        // If the Job of a finished pod has not counted it yet, it would run it again.
-        if matches!(pod.text("status.phase"), "Succeeded" | "Failed") {
+        let sleeps = self.has_sleeping_owner(key, pod);
+        // If the Job of a finished pod has not counted it yet, it would run it again. But a StatefulSet
+        // without replicas may delete the volumes of every pod that it finds.
+        let is_finished = matches!(pod.text("status.phase"), "Succeeded" | "Failed");
+        if is_finished && !(sleeps && is_owned_by("StatefulSet", pod)) {
             return Step::Keep;
         }
         let label = label_of(key);
-        if self.has_sleeping_owner(key, pod) {
+        if sleeps {
             // An earlier pass did not know the owner yet.
             self.changes.moved.remove(&label);
             self.changes.owned.insert(label);
@@ -273,11 +295,17 @@ impl QuietPlan {
     }
 
     fn find_lost_volume(&mut self, key: &ObjectKey<'_>, volume: &mut ObjectFields<'_>) -> Step {
-        let needs = volume.items("spec.nodeAffinity.required.nodeSelectorTerms.matchExpressions");
-        let is_lost = needs.iter().any(|need| {
-            let nodes = need.texts("values");
-            !nodes.is_empty() && nodes.iter().all(|node| self.changes.gone.contains(*node))
-        });
+        let needs_gone_node = |need: &ObjectFields<'_>| {
+            let mut nodes = need.texts("values").into_iter();
+            need.text("operator") == "In" && nodes.all(|node| self.changes.gone.contains(node))
+        };
+        // A node must meet all requirements of any one term.
+        let terms = volume.items("spec.nodeAffinity.required.nodeSelectorTerms");
+        let is_lost = !terms.is_empty()
+            && terms.iter().all(|term| {
+                let needs = ["matchExpressions", "matchFields"].map(|field| term.items(field));
+                needs.iter().flatten().any(needs_gone_node)
+            });
         if is_lost {
             let [namespace, claim] =
                 ["namespace", "name"].map(|part| volume.text(&format!("spec.claimRef.{part}")));
@@ -294,13 +322,12 @@ impl QuietPlan {
         let mut chosen = self.choice.asleep.iter();
         let is_chosen = chosen.any(|wanted| is_like(wanted, &name));
         let kind = key.kind().unwrap_or_default();
-        if (actor.is_none() && !is_chosen) || !put_to_sleep(kind, workload) {
-            return Step::Keep;
+        let is_stopped = (actor.is_some() || is_chosen) && put_to_sleep(kind, workload);
+        if is_stopped || is_asleep(workload) {
+            let asleep = &mut self.changes.asleep;
+            asleep.insert(label_of(key), actor.unwrap_or_default());
         }
-        self.changes
-            .asleep
-            .insert(label_of(key), actor.unwrap_or_default());
-        Step::Change
+        if is_stopped { Step::Change } else { Step::Keep }
     }
 
     fn decide_owned(&mut self, key: &ObjectKey<'_>, owned: &mut ObjectFields<'_>) -> Step {
@@ -309,6 +336,9 @@ impl QuietPlan {
                 && condition.text("status") == "True"
         });
         let kind = key.kind().unwrap_or_default();
+        if kind == "Job" && !is_finished && !is_owned_by("CronJob", owned) {
+            return self.decide_workload(key, owned);
+        }
         if is_finished || !self.has_sleeping_owner(key, owned) || !put_to_sleep(kind, owned) {
             return Step::Keep;
         }
@@ -337,22 +367,40 @@ impl QuietPlan {
         let answers = slice.items("endpoints").iter().any(stays);
         let service = slice.entry("metadata.labels", "kubernetes.io/service-name");
         if let Some(service) = service.filter(|_| answers) {
-            self.answering[1].insert(label("Service", namespace, service));
+            self.answering.insert(label("Service", namespace, service));
+        }
+        Step::Keep
+    }
+
+    fn find_labels(&mut self, key: &ObjectKey<'_>, object: &mut ObjectFields<'_>) -> Step {
+        match key.namespace {
+            Some(namespace) => {
+                let name = (namespace.to_owned(), key.name.to_owned());
+                self.webhooks.add_service(name, object);
+            }
+            None => self.webhooks.add_namespace(key.name, object),
         }
         Step::Keep
     }
 
     fn decide_webhooks(&mut self, key: &ObjectKey<'_>, webhooks: &mut ObjectFields<'_>) -> Step {
-        let answering = &self.answering[0];
-        let answers = |namespace: &str, service: &str| {
-            answering.contains(&label("Service", namespace, service))
-        };
-        if !relax_webhooks(webhooks, answers) {
-            return Step::Keep;
+        let label = label_of(key);
+        self.webhooks.add_configuration(&label, webhooks);
+        if is_asleep(webhooks) {
+            self.changes.relaxed.insert(key.name.to_owned());
         }
-        self.changes.relaxed.insert(key.name.to_owned());
-        Step::Change
+        let is_blocking = |name: &str| self.blocking.contains(&(label.clone(), name.to_owned()));
+        match relax_webhooks(webhooks, is_blocking) {
+            true => Step::Change,
+            false => Step::Keep,
+        }
     }
+}
+
+fn is_owned_by(kind: &str, object: &ObjectFields<'_>) -> bool {
+    object
+        .texts("metadata.ownerReferences.kind")
+        .contains(&kind)
 }
 
 /// Whether the key is the address of an API server. These servers no longer run, and clients would still try

@@ -8,12 +8,8 @@ use etcd_snapshot::protobuf::FieldValue;
 pub(super) const ASLEEP: &str = "etcdbackup/asleep";
 /// The value if nothing has to be remembered.
 const YES: &str = "true";
-/// Longest value of a label.
-const LABEL: usize = 63;
-/// Resources and API groups of a rule that includes pods.
-const PODS: [&str; 3] = ["pods", "*", "*/*"];
-const CORE: [&str; 2] = ["", "*"];
-const CREATE: [&str; 2] = ["CREATE", "*"];
+/// The annotation with the relaxed webhooks of a configuration, each with its old timeout: `a=10,b=5`.
+pub(super) const RELAXED: &str = "etcdbackup/relaxed";
 
 /// Stops a workload of this kind. False: it was stopped already, so it must not wake up later.
 pub(super) fn put_to_sleep(kind: &str, workload: &mut ObjectFields<'_>) -> bool {
@@ -46,55 +42,37 @@ pub(super) fn put_to_sleep(kind: &str, workload: &mut ObjectFields<'_>) -> bool 
     true
 }
 
-/// Makes webhooks ignorable that would reject every pod because their Service does not answer. They also
-/// get the shortest timeout, which delays each pod. The label keeps the old ones, or 0 for others.
+/// Makes the chosen webhooks ignorable. They also get the shortest timeout, which delays each pod. False:
+/// there are none.
 pub(super) fn relax_webhooks(
     configuration: &mut ObjectFields<'_>,
-    answers: impl Fn(&str, &str) -> bool,
+    is_chosen: impl Fn(&str) -> bool,
 ) -> bool {
-    let mut timeouts = Vec::new();
+    let mut relaxed = Vec::new();
     configuration.change_items("webhooks", |webhook| {
-        let namespace = webhook.text("clientConfig.service.namespace");
-        let service = webhook.text("clientConfig.service.name");
-        if service.is_empty() || answers(namespace, service) || !rejects_every_pod(webhook) {
-            timeouts.push("0".to_owned());
-            return;
+        let name = webhook.text("name");
+        if is_chosen(name) {
+            let timeout = webhook.number("timeoutSeconds").unwrap_or(10);
+            relaxed.push(format!("{name}={timeout}"));
+            webhook.set("failurePolicy", FieldValue::Bytes(b"Ignore"));
+            webhook.set("timeoutSeconds", FieldValue::Varint(1));
         }
-        let timeout = webhook.number("timeoutSeconds").unwrap_or(10);
-        timeouts.push(timeout.to_string());
-        webhook.set("failurePolicy", FieldValue::Bytes(b"Ignore"));
-        webhook.set("timeoutSeconds", FieldValue::Varint(1));
     });
-    let mark = timeouts.join(".");
-    if mark.len() > LABEL || timeouts.iter().all(|timeout| timeout == "0") {
+    if relaxed.is_empty() {
         return false;
     }
-    configuration.set_entry("metadata.labels", ASLEEP, &mark);
+    // Others may be relaxed since an earlier restore.
+    let earlier = configuration.entry("metadata.annotations", RELAXED);
+    relaxed.extend(earlier.map(str::to_owned));
+    configuration.set_entry("metadata.annotations", RELAXED, &relaxed.join(","));
+    configuration.set_entry("metadata.labels", ASLEEP, YES);
     raise_generation(configuration);
     true
 }
 
-/// Whether no pod can start while this webhook is down. With a selector, at least its own pods can, and
-/// then it answers again.
-fn rejects_every_pod(webhook: &ObjectFields<'_>) -> bool {
-    let selectors = ["namespaceSelector", "objectSelector", "matchConditions"];
-    let selects = |field: &&str| {
-        let values = webhook.values(field).into_iter();
-        let mut values = values.filter_map(FieldValue::bytes);
-        values.any(|value| !value.is_empty())
-    };
-    let has = |rule: &ObjectFields<'_>, field: &str, wanted: &[&str]| {
-        let mut texts = rule.texts(field).into_iter();
-        texts.any(|text| wanted.contains(&text))
-    };
-    let includes_pods = |rule: &ObjectFields<'_>| {
-        has(rule, "operations", &CREATE)
-            && has(rule, "-.apiGroups", &CORE)
-            && has(rule, "-.resources", &PODS)
-    };
-    webhook.text("failurePolicy") != "Ignore"
-        && !selectors.iter().any(selects)
-        && webhook.items("rules").iter().any(includes_pods)
+/// Whether an object has been sleeping since an earlier restore.
+pub(super) fn is_asleep(object: &ObjectFields<'_>) -> bool {
+    object.entry("metadata.labels", ASLEEP).is_some()
 }
 
 /// Like the API server after each change of a spec.

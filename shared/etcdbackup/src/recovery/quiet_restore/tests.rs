@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use jiff::Timestamp;
 use serde_json::Value as Json;
 
-use super::sleep::ASLEEP;
+use super::sleep::{ASLEEP, RELAXED};
 use super::wake::undo_sleep;
 use super::{QuietChoice, QuietPlan};
 use crate::failure::Failure;
@@ -201,7 +201,8 @@ fn waking_up_restores_every_kind_of_object() {
         }
         undo_sleep(&mut new);
         // Some objects had no labels or selector.
-        for path in ["/metadata/labels", "/spec/template/spec/nodeSelector"] {
+        let selector = "/spec/template/spec/nodeSelector";
+        for path in ["/metadata/labels", "/metadata/annotations", selector] {
             let (parent, name) = path.rsplit_once('/').unwrap();
             if new
                 .pointer(path)
@@ -217,6 +218,7 @@ fn waking_up_restores_every_kind_of_object() {
         "CronJob",
         "DaemonSet",
         "Deployment",
+        "Job",
         "ReplicaSet",
         "StatefulSet",
         "ValidatingWebhookConfiguration",
@@ -233,7 +235,7 @@ fn reject_pods(configuration: &mut ObjectFields<'_>) {
 }
 
 #[test]
-fn a_webhook_is_relaxed_only_if_it_would_reject_every_pod() {
+fn a_webhook_is_relaxed_only_if_it_would_reject_its_own_pods() {
     let relaxed = |snapshot: &[u8], gone: &[&str]| {
         let plan = plan(snapshot, gone, &[]).unwrap();
         !plan.changes.relaxed.is_empty()
@@ -250,11 +252,74 @@ fn a_webhook_is_relaxed_only_if_it_would_reject_every_pod() {
     // A selector with the label `a=b`.
     let selector = b"\x0a\x06\x0a\x01a\x12\x01b";
     assert!(!relaxed(&with("webhooks.namespaceSelector", selector), &[]));
+    // Every namespace but `b` would be judged, also that of the webhook.
+    let selector = b"\x12\x0d\x0a\x01a\x12\x05NotIn\x1a\x01b";
+    assert!(relaxed(&with("webhooks.namespaceSelector", selector), &[]));
     // This Service has a pod on worker-1.
     let served = with("webhooks.clientConfig.service.name", b"cert-manager");
     assert!(!relaxed(&served, &[]));
     assert!(!relaxed(&served, &["worker-2"]));
     assert!(relaxed(&served, &["worker-1"]));
+}
+
+#[test]
+fn webhooks_wake_up_by_their_names() {
+    let mut configuration = serde_json::json!({
+        "metadata": {"labels": {ASLEEP: "true"}, "annotations": {RELAXED: "policy=7"}},
+        "webhooks": [
+            {"name": "added", "failurePolicy": "Ignore", "timeoutSeconds": 3},
+            {"name": "policy", "failurePolicy": "Ignore", "timeoutSeconds": 1},
+        ],
+    });
+    undo_sleep(&mut configuration);
+    let expected = serde_json::json!([
+        {"name": "added", "failurePolicy": "Ignore", "timeoutSeconds": 3},
+        {"name": "policy", "failurePolicy": "Fail", "timeoutSeconds": 7},
+    ]);
+    assert_eq!(configuration["webhooks"], expected);
+}
+
+/// With `whenScaled: Delete`, the StatefulSet would delete the volume of this pod.
+#[test]
+fn a_sleeping_stateful_set_keeps_no_finished_pod() {
+    let pod = "/registry/pods/data/postgres-0";
+    let snapshot = changed(pod, |pod| {
+        pod.set("status.phase", FieldValue::Bytes(b"Failed"));
+    });
+    let plan = plan(&snapshot, &[], &["data/postgres"]).unwrap();
+    let restored = restored(&snapshot, &plan);
+    assert!(restored.left_out.iter().any(|key| key == pod));
+}
+
+#[test]
+fn a_second_restore_lists_what_still_sleeps() {
+    let snapshot = changed(WEBHOOK, reject_pods);
+    let first = plan(&snapshot, &[], &["data/*"]).unwrap();
+    assert!(first.changes.asleep.contains_key("Job data/migrate"));
+    let mut deciding = first.clone();
+    let asleep = written(&snapshot, |record| deciding.decide(record));
+    for chosen in [&[][..], &["data/*"]] {
+        let second = plan(&asleep, &[], chosen).unwrap().changes;
+        assert_eq!(second.asleep, first.changes.asleep);
+        assert_eq!(second.relaxed, first.changes.relaxed);
+    }
+}
+
+#[test]
+fn a_volume_is_lost_if_only_nodes_that_are_gone_can_use_it() {
+    let is_lost = |field: &'static str, operator: &'static [u8]| {
+        let snapshot = changed("/registry/persistentvolumes/pv-0", |volume| {
+            volume.set("spec.nodeAffinity", FieldValue::Bytes(b""));
+            let need = format!("spec.nodeAffinity.required.nodeSelectorTerms.{field}");
+            volume.set(&format!("{need}.operator"), FieldValue::Bytes(operator));
+            volume.set(&format!("{need}.values"), FieldValue::Bytes(b"worker-2"));
+        });
+        let lost = plan(&snapshot, &["worker-2"], &[]).unwrap().changes;
+        lost.lost_volumes.iter().any(|one| one.starts_with("pv-0 "))
+    };
+    assert!(is_lost("matchExpressions", b"In"));
+    assert!(is_lost("matchFields", b"In"));
+    assert!(!is_lost("matchExpressions", b"NotIn"));
 }
 
 #[test]

@@ -1,10 +1,12 @@
 //! Finds what a restore has put to sleep, and wakes it up.
 
+use std::collections::BTreeMap;
+
 use futures::future::try_join_all;
 use serde_json::Value as Json;
 
 use super::actors::find_actor;
-use super::sleep::ASLEEP;
+use super::sleep::{ASLEEP, RELAXED};
 use crate::failure::{Exit, Failure};
 use crate::recovery::kubernetes::read_objects::ready_addresses;
 use etcd_snapshot::kubernetes::ObjectKey;
@@ -104,14 +106,14 @@ fn list_path(
 /// Restores the state that an object had in the snapshot.
 ///
 /// # Errors
-/// A request failed, or this is a webhook that would reject every pod.
+/// A request failed, or this is a webhook that would reject pods.
 pub async fn wake_up(api: &ApiServer, sleeper: &Sleeper) -> Result<(), Failure> {
     let mut attempt = 1;
     loop {
         let mut object: Json = api.get(&sleeper.path).await?;
         if let Some(service) = missing_service(api, &object).await? {
             let what = format!(
-                "{} stays relaxed: its Service {service} has no endpoints, so it would reject every pod",
+                "{} stays relaxed: its Service {service} has no endpoints, so it would reject pods",
                 sleeper.object
             );
             return Err(
@@ -131,7 +133,11 @@ pub async fn wake_up(api: &ApiServer, sleeper: &Sleeper) -> Result<(), Failure> 
 /// The Service of a webhook that cannot answer yet.
 async fn missing_service(api: &ApiServer, object: &Json) -> Result<Option<String>, KubeError> {
     let webhooks = object.get("webhooks").and_then(Json::as_array);
+    let relaxed = old_timeouts(object);
     for webhook in webhooks.into_iter().flatten() {
+        if !relaxed.contains_key(webhook["name"].as_str().unwrap_or_default()) {
+            continue;
+        }
         let service = &webhook["clientConfig"]["service"];
         let [namespace, name] = ["namespace", "name"].map(|part| service[part].as_str());
         let (Some(namespace), Some(name)) = (namespace, name) else {
@@ -150,6 +156,16 @@ async fn missing_service(api: &ApiServer, object: &Json) -> Result<Option<String
         }
     }
     Ok(None)
+}
+
+/// The relaxed webhooks of a configuration, by name.
+fn old_timeouts(object: &Json) -> BTreeMap<String, u64> {
+    let relaxed = object["metadata"]["annotations"][RELAXED].as_str();
+    let timeouts = relaxed.unwrap_or_default().split(',').filter_map(|one| {
+        let (name, timeout) = one.split_once('=')?;
+        Some((name.to_owned(), timeout.parse().ok()?))
+    });
+    timeouts.collect()
 }
 
 /// Undoes what `sleep` has changed, unless somebody has changed it since.
@@ -171,11 +187,16 @@ pub(super) fn undo_sleep(object: &mut Json) {
     if let Some(selector) = selector.and_then(Json::as_object_mut) {
         selector.remove(ASLEEP);
     }
+    let timeouts = old_timeouts(object);
+    let annotations = object.pointer_mut("/metadata/annotations");
+    if let Some(annotations) = annotations.and_then(Json::as_object_mut) {
+        annotations.remove(RELAXED);
+    }
     let webhooks = object.get_mut("webhooks").and_then(Json::as_array_mut);
-    for (webhook, timeout) in webhooks.into_iter().flatten().zip(mark.split('.')) {
-        if let Ok(timeout @ 1..) = timeout.parse::<u64>() {
+    for webhook in webhooks.into_iter().flatten() {
+        if let Some(timeout) = timeouts.get(webhook["name"].as_str().unwrap_or_default()) {
             webhook["failurePolicy"] = "Fail".into();
-            webhook["timeoutSeconds"] = timeout.into();
+            webhook["timeoutSeconds"] = (*timeout).into();
         }
     }
 }

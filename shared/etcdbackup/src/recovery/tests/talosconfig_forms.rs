@@ -116,6 +116,7 @@ impl Cluster {
         let answering = (0..3).filter(|index| self.answers(*index));
         answering
             .map(|index| ClusterMember {
+                node_name: String::new(),
                 hostname: format!("cp-{}", index + 1),
                 addresses: vec![self.form.address(index)],
                 machine_type: MachineType::ControlPlane,

@@ -100,6 +100,15 @@ fn a_cluster_wakes_up_quietly_without_two_of_five_nodes() {
     };
     let sleeper = "deployments.apps/prometheus in monitoring";
     assert!(wake(&[]).contains(sleeper));
+    let mistyped = [
+        "wake",
+        "--kubeconfig",
+        "kubeconfig",
+        "prometheus",
+        "--apply",
+    ];
+    let mistyped = run(&world, "kubectl-etcdbackup", &mistyped);
+    refused(&mistyped, 2, "`prometheus` does not sleep");
     assert_eq!(replicas(), 0);
     assert!(wake(&["--apply"]).contains(sleeper));
     assert_eq!(replicas(), 1);

@@ -74,6 +74,7 @@ fn nodes(kubernetes: &mut KubernetesSurvey) -> &mut Vec<KubeNode> {
 
 fn member(name: &str, address: &str) -> ClusterMember {
     ClusterMember {
+        node_name: name.to_owned(),
         hostname: name.to_owned(),
         addresses: vec![address.to_owned()],
         machine_type: MachineType::Worker,
