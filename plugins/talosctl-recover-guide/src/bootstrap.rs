@@ -14,16 +14,17 @@ use talos_client::EtcdMember;
 use crate::{Guide, State, check_command};
 
 impl Guide<'_> {
-    /// Restores etcd. Returns false in a dry run.
+    /// Restores etcd. Returns false in a dry run. `members` are those of all earlier member lists.
     pub(crate) async fn bootstrap(
         &self,
         input: &mut SnapshotInput,
         state: &State,
+        members: &[EtcdMember],
     ) -> Result<bool, Failure> {
         let command = check_command("preparing", Some(&input.facts));
         self.step("Check that all nodes wait for the restore", &command);
         self.check(Assertion::Preparing, state, &input.facts);
-        let target = self.choose_target(state, &input.facts.members).await?;
+        let target = self.choose_target(state, members).await?;
         self.plan_quiet_restore(input, state).await?;
         let dry_run = self.cli.dry_run.then_some("--dry-run");
         let command = bootstrap_command(&target.node, &input.facts).args(dry_run);

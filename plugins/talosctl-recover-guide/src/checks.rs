@@ -20,9 +20,14 @@ impl Guide<'_> {
         let config = self.cli.recover.cluster.config()?;
         let ui = &self.context.ui;
         let keys = input.with_keys(config, self.talos, &state.survey, ui);
-        let input = self.unless_stopped(keys, "nothing was changed").await??;
+        let mut input = self.unless_stopped(keys, "nothing was changed").await??;
         self.check(Assertion::Snapshot, state, &input.facts);
         must_pass(&input.facts, &state.survey)?;
+        // A mistyped node or workload must be noticed before the wipe.
+        if let Some(choice) = self.cli.limits.quiet_choice() {
+            self.plan(&mut input, &choice, state).await?;
+            input.facts.quiet = None;
+        }
         let command = check_command("nodes", Some(&input.facts));
         self.step("Check the nodes", &command);
         let configs = collect_configs(self.talos, &state.survey);

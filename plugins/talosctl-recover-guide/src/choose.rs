@@ -6,7 +6,7 @@ use backup_store::Store;
 use etcdbackup::advice::Command;
 use etcdbackup::catalogue::ObjectName;
 use etcdbackup::clock;
-use etcdbackup::failure::{Exit, Failure};
+use etcdbackup::failure::{Exit, Failure, RetryWith};
 use etcdbackup::signature::TrustedCas;
 use etcdbackup::verify::{StoredRecord, VerifyVerdict, WantedBackups, locate_backups, read_proofs};
 use etcdbackup_cli::table::table;
@@ -106,6 +106,9 @@ impl Guide<'_> {
             next = chosen + 1;
             let input = match self.fetch_backup(object).await {
                 Ok(input) => input,
+                Err(failure) if failure.retry_with == Some(RetryWith::OtherIdentity) => {
+                    return Err(failure);
+                }
                 // An older backup is never used without asking.
                 Err(failure) if failure.exit == Exit::Data && objects.len() > 1 => {
                     self.context.ui.failure(&failure);

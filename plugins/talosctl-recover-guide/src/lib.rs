@@ -209,18 +209,25 @@ impl Guide<'_> {
             Some(input) => input,
             None => self.choose_backup().await?,
         };
-        self.file.get_or_init(|| input.facts.name.clone());
         let mut state = self.check_nodes(Some(&input.facts), Some(first)).await?;
         if matches!(state.stage(), Stage::Repair) {
             return Ok(self.repair(&state, Some(&input.facts)));
         }
         state.check_unrepaired(first, discarded.is_some())?;
         let mut input = self.check_backup_and_nodes(input, &mut state).await?;
+        self.file.get_or_init(|| input.facts.name.clone());
+        // After the wipe, nothing shows on which node these members were restored.
+        let earlier = state
+            .survey
+            .nodes
+            .iter()
+            .flat_map(NodeSurvey::known_members);
+        let members: Vec<_> = earlier.chain(&input.facts.members).cloned().collect();
         let losses = (saved.nodes.as_slice(), discarded);
         let Some(state) = self.wipe_old_data(&input, state, losses).await? else {
             return Ok(Exit::Done);
         };
-        if self.bootstrap(&mut input, &state).await? {
+        if self.bootstrap(&mut input, &state, &members).await? {
             unrestored::forget(&self.talos.context);
             self.check_result(true).await
         } else {

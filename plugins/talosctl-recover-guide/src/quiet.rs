@@ -42,7 +42,7 @@ impl Guide<'_> {
         }
     }
 
-    async fn plan(
+    pub(crate) async fn plan(
         &self,
         input: &mut SnapshotInput,
         choice: &QuietChoice,

@@ -1,4 +1,4 @@
-//! Saves the databases that are left before a wipe deletes them. They are newer than any backup.
+//! Saves the databases that are left before a wipe deletes them. They are usually newer than any backup.
 
 use etcdbackup::advice::Command;
 use etcdbackup::failure::{Exit, Failure};
@@ -7,6 +7,7 @@ use etcdbackup::recovery::{
     Condition, NodeSurvey, RecommendedMember, Salvage, SnapshotAuthor, SnapshotFacts, Verdict,
     new_salvage_directory, salvage_members,
 };
+use etcdbackup_cli::text::wrapped;
 use etcdbackup_cli::{SnapshotInput, recommended_database, saved_databases};
 use talos_client::DownloadTimeouts;
 
@@ -51,7 +52,7 @@ impl Guide<'_> {
             }
             nodes.push(node.node.clone());
         }
-        let newest = self.offer_newest(state, &salvage).await?;
+        let newest = self.offer_newest(state, &salvage, backup).await?;
         Ok(Saved { newest, nodes })
     }
 
@@ -82,6 +83,7 @@ impl Guide<'_> {
         &self,
         state: &State,
         salvage: &Salvage,
+        backup: Option<&SnapshotFacts>,
     ) -> Result<Option<SnapshotInput>, Failure> {
         let is_old = |best: &RecommendedMember<'_>| {
             let node = state.survey.node_called(&best.saved.node);
@@ -91,8 +93,10 @@ impl Guide<'_> {
             return Ok(None);
         };
         self.say(&recommended_database(&best));
+        let revision = best.saved.intact().map_or(0, |facts| facts.revision);
+        let is_newest = !self.has_newer_backup(revision, backup).await?;
         let question = "Restore this database (no: restore a backup)";
-        if !self.questions.yes(question, true).await? {
+        if !self.questions.yes(question, is_newest).await? {
             return Ok(None);
         }
         let path = best.saved.path.display().to_string();
@@ -103,6 +107,41 @@ impl Guide<'_> {
         // It was read from the cluster a moment ago.
         input.facts.author = SnapshotAuthor::Accepted;
         Ok(Some(input))
+    }
+
+    /// Whether the specified file, or the newest backup of a destination, has a higher revision. The node of
+    /// a saved database may have been off for hours.
+    async fn has_newer_backup(
+        &self,
+        revision: i64,
+        file: Option<&SnapshotFacts>,
+    ) -> Result<bool, Failure> {
+        let mut backups = Vec::from_iter(file.cloned());
+        for source in self.cli.sources.iter().filter(|one| one.contains("://")) {
+            let (stored, trust) = (&self.cli.stored, &self.trust);
+            let finding = SnapshotInput::find(source, None, stored, trust, self.context);
+            match self
+                .unless_stopped(Box::pin(finding), "nothing was changed")
+                .await?
+            {
+                Ok(input) => backups.push(input.facts),
+                Err(failure) => self.context.ui.warn(&failure.what),
+            }
+        }
+        let newest = backups.iter().max_by_key(|backup| backup.revision);
+        let text = match newest {
+            None => "No backup was compared with it. If its node was off or cut off for a while, a backup may be newer.".to_owned(),
+            Some(backup) if backup.revision > revision => format!(
+                "But {} is newer: it has revision {}, and this database only {revision}.",
+                backup.name, backup.revision
+            ),
+            Some(backup) => format!(
+                "It has revision {revision}, and {} has {}.",
+                backup.name, backup.revision
+            ),
+        };
+        self.say(&wrapped("", "", &text));
+        Ok(newest.is_some_and(|backup| backup.revision > revision))
     }
 }
 

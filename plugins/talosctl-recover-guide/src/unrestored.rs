@@ -59,7 +59,7 @@ impl Guide<'_> {
         };
         let now = clock::now();
         let text = format!(
-            "The guide saved {path} {} ago, and has not restored it yet. It is newer than all backups before that time.",
+            "The guide saved {path} {} ago, and has not restored it yet.",
             format::age(saved, now)
         );
         self.say(&format!("\n{}", wrapped("", "", &text)));

@@ -58,7 +58,7 @@ pub async fn survey_cluster(
         let bytes = bytes.and_then(etcdbackup::recovery::DataDirectory::database_bytes);
         let size = bytes.map_or_else(String::new, |bytes| format!(" ({})", format_bytes(bytes)));
         context.ui.note(&format!(
-            "reading the database of node {title}{size}: its member list decides whether etcd can recover"
+            "reading the database of node {title}{size}, because the verdict depends on it"
         ));
     };
     let verifier = DatabaseVerifier {

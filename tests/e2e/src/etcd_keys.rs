@@ -16,8 +16,11 @@ const TRANSACTION: usize = 100;
 /// etcdctl fails.
 pub(crate) fn etcdctl(world: &World<impl S3Server>, arguments: &[&str], input: &[u8]) -> String {
     let endpoint = &world.talos.etcd_endpoints()[0];
+    // `etcdctl txn` waits for ever for a member that is off.
     let mut child = world
-        .command(tool("etcd-3.5/etcdctl"))
+        .command("timeout")
+        .arg("120")
+        .arg(tool("etcd-3.5/etcdctl"))
         .args(["--endpoints", endpoint])
         .args(arguments)
         .stdin(Stdio::piped())

@@ -6,7 +6,9 @@ use super::assertion::Assertion;
 use super::evidence::Evidence;
 use super::finding::{Finding, Severity};
 use etcdbackup::advice::{Advice, Command};
-use etcdbackup::recovery::{Condition, NodeSurvey, UnknownCause, Verdict};
+use etcdbackup::recovery::{
+    Condition, MemberProblem, NodeSurvey, UnknownCause, Verdict, find_problems,
+};
 
 /// Returns the command line of this program with more arguments.
 pub(super) type Again<'a> = &'a dyn Fn(&[&str]) -> Command;
@@ -26,6 +28,12 @@ pub(super) fn after_verdict(evidence: &Evidence<'_>, again: Again<'_>) -> Advice
                 commands.map(Command::new).into_iter().chain(kubeconfig),
             )
         }
+        Verdict::Degraded if find_problems(evidence.survey) == [MemberProblem::TwoClusters] => {
+            Advice::new(
+                "save and compare both clusters, and decide which one to keep. Wipe only the nodes of the other one, then check again",
+                [again(&[])],
+            )
+        }
         Verdict::Degraded => Advice::new(
             "do not restore a backup. Follow the hints above one at a time, then check again",
             [again(&[])],
@@ -39,7 +47,7 @@ pub(super) fn after_verdict(evidence: &Evidence<'_>, again: Again<'_>) -> Advice
             [again(&[])],
         ),
         Verdict::Salvageable => Advice::new(
-            "restore the database that survived, which is newer than any backup. The guide saves it first",
+            "restore the database that survived, unless a backup is newer. The guide saves it first, and compares them",
             [evidence.guide()],
         ),
         Verdict::WithoutEtcd => {

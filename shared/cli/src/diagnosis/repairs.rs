@@ -45,10 +45,11 @@ impl Cluster<'_> {
     fn repair(&self, problem: &MemberProblem<'_>) -> Advice {
         match problem {
             MemberProblem::TwoClusters => Advice::new(
-                "save the data of each node before you wipe anything",
-                self.running().map(|node| {
+                "before you wipe anything, save the data of each node, and compare the revisions, keys and ages",
+                self.running().flat_map(|node| {
                     let take = Command::new("talosctl-snapshot-take -n").arg(&node.node);
-                    take.arg("-o").arg(snapshot_of(node))
+                    let status = Command::new("talosctl-snapshot-inspect status");
+                    [take.arg("-o"), status].map(|command| command.arg(snapshot_of(node)))
                 }),
             ),
             MemberProblem::Changing => {
@@ -116,7 +117,7 @@ impl Cluster<'_> {
                 "wait: the node joins automatically. If it has not joined after 30 minutes, reboot it",
                 [node.talosctl("reboot")],
             ),
-            NoVoteReason::Joining => "check again in a minute: it may be joining".into(),
+            NoVoteReason::Joining => "if this node was off during a restore, switch it off again now: its old data can replace the restored data. Otherwise it is joining, so check again in a minute".into(),
             NoVoteReason::OldMember => Advice::new(
                 "switch this node off or wipe it now, before any other node restarts: old members can take over the cluster and replace its data. Save its data first if you may still need it",
                 std::iter::once(Command::new("talosctl-snapshot-take --salvage -n").arg(&node.node))
@@ -181,7 +182,7 @@ impl Cluster<'_> {
             let mut others = self.running().filter(|node| !nodes.contains(node));
             let kept = others.next().map(snapshot_of).unwrap_or_default();
             Finding::fail(format!("{what} {}", names.join(", "))).advise(
-                "to give up this cluster, wipe its nodes one at a time. They join the other one",
+                "only if you give up this cluster, wipe its nodes one at a time. They join the other one",
                 nodes.iter().flat_map(|node| wipe(node, &kept, true)),
             )
         });
@@ -360,8 +361,12 @@ mod tests {
         let save = "talosctl-snapshot-take -n 10.0.0.3 -o 10.0.0.3.snapshot";
         let wipe = "talosctl-recover-wipe -n 10.0.0.3 --restore-from 10.0.0.2.snapshot --lose-database 10.0.0.3";
         let commands = commands(&cluster);
-        assert_eq!(commands[1], save);
-        assert_eq!(commands[3], wipe);
+        assert_eq!(commands[2], save);
+        assert_eq!(
+            commands[3],
+            "talosctl-snapshot-inspect status 10.0.0.3.snapshot"
+        );
+        assert_eq!(commands[5], wipe);
     }
 
     #[test]
@@ -386,8 +391,8 @@ mod tests {
         let change = r#"talosctl -n 10.0.0.2 patch machineconfig --mode=staged --patch '{"machine":{"type":"controlplane"}}'"#;
         let reboot = "talosctl -n 10.0.0.2 reboot";
         let wipe = "talosctl-recover-wipe -n 10.0.0.2 --restore-from 10.0.0.3.snapshot --lose-database 10.0.0.2";
-        // The first three save the data.
-        assert_eq!(commands(&cluster)[3..], [change, reboot, wipe]);
+        // The first six save and show the data.
+        assert_eq!(commands(&cluster)[6..], [change, reboot, wipe]);
     }
 
     #[test]

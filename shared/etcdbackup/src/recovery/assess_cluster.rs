@@ -7,7 +7,7 @@ use super::collect_survey::{Machines, SurveyHints, add_database_members, collect
 use super::condition::Condition;
 use super::problems::{MemberProblem, find_problems};
 use super::survey::{NodeSurvey, Survey};
-use super::verdict::{Judgement, confirm_verdict, reach_verdict};
+use super::verdict::{Judgement, Verdict, confirm_verdict, reach_verdict};
 use super::verify_database::DatabaseVerifier;
 use talos_client::Talos;
 
@@ -107,6 +107,9 @@ pub(super) async fn judge(
         read_databases(&mut survey).await;
         survey = add_database_members(machines, survey, beforehand).await;
         // The added nodes can have databases as well.
+        read_databases(&mut survey).await;
+    } else if reach_verdict(&survey).verdict == Verdict::New {
+        // A small cluster that was restored a moment ago looks the same from the outside.
         read_databases(&mut survey).await;
     }
     let judged = reach_verdict(&survey);

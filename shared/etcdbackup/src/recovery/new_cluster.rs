@@ -5,7 +5,7 @@
 //! wipe still needs the name of the cluster.
 
 use super::condition::Condition;
-use super::restored_member::was_restored;
+use super::restored_member::descends_from_restore;
 use super::survey::{NodeSurvey, SnapshotMark, Survey};
 
 /// Raft entries that an idle Kubernetes writes in a few hours.
@@ -18,7 +18,7 @@ const YOUNG: i64 = 24 * 60 * 60;
 /// Why the etcd of this cluster seems to have lost its data. None: it has its data, or was restored.
 pub(super) fn find_new_cluster(survey: &Survey) -> Option<String> {
     let voting: Vec<&NodeSurvey> = survey.nodes_in(Condition::Voting).collect();
-    if voting.iter().any(|node| was_restored(node)) {
+    if voting.iter().any(|node| descends_from_restore(node)) {
         return None;
     }
     let statuses = voting.iter().filter_map(|node| node.status.get());

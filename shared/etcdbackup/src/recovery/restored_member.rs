@@ -2,7 +2,9 @@
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 
+use super::database_proof::DatabaseProof;
 use super::survey::NodeSurvey;
+use talos_client::EtcdMember;
 
 /// Whether Talos restored this etcd. Only the IDs of restored members are hashes of nothing but the
 /// peer URLs. Others also have a cluster token or a time in them (etcd's `membership.NewMember`).
@@ -13,7 +15,23 @@ pub(super) fn was_restored(node: &NodeSurvey) -> bool {
     members
         .iter()
         .find(|member| member.id == status.member_id)
-        .is_some_and(|member| restored_id(&member.peer_urls) == Some(member.id))
+        .is_some_and(is_restored)
+}
+
+/// Whether the cluster of this etcd was restored, on whichever node. The restored member may have been
+/// replaced since. Then only the database shows it: without a restore, each revision needs a Raft entry.
+pub(super) fn descends_from_restore(node: &NodeSurvey) -> bool {
+    let mut members = node.members.get().into_iter().flatten();
+    let has_jumped = |database: &DatabaseProof| {
+        let applied = database.applied_index.filter(|_| database.damage.is_none());
+        applied.is_some_and(|applied| database.revision.unsigned_abs() > applied.saturating_add(1))
+    };
+    members.any(is_restored) || node.database.is_and(has_jumped)
+}
+
+/// Whether a restore created this member.
+pub(super) fn is_restored(member: &EtcdMember) -> bool {
+    restored_id(&member.peer_urls) == Some(member.id)
 }
 
 /// The ID that a restored member with these peer URLs gets.

@@ -245,7 +245,7 @@ impl NodeSurvey {
     }
 
     /// The members that the etcd on this node knows. Without a quorum, its database lists them.
-    pub(super) fn known_members(&self) -> &[EtcdMember] {
+    pub fn known_members(&self) -> &[EtcdMember] {
         let stored = self.database.get().map(|database| &database.members);
         self.members.get().or(stored).map_or(&[], Vec::as_slice)
     }

@@ -2,7 +2,7 @@
 //!
 //! The questions are in the order of what a wrong answer costs. With a quorum, a restore would lose
 //! everything since the backup. With enough intact databases for a quorum, so would a wipe. And as
-//! long as one database survives, it is newer than the backup.
+//! long as one database survives, it may be newer than the backup.
 //!
 //! How many databases are enough follows only from the member lists in them. Names in a talosconfig
 //! and discovery say nothing about it. But each name that does not answer could be a node with
@@ -168,7 +168,10 @@ impl Cluster<'_> {
             0 => "intact data",
             _ => "both an intact database and an intact log",
         };
-        let reason = format!("{intact} of {members} {what} {have} {data}. A quorum needs {quorum}");
+        // An old member next to a restored cluster is in no list of the others.
+        let counted = intact.min(members);
+        let reason =
+            format!("{counted} of {members} {what} {have} {data}. A quorum needs {quorum}");
         let verdict = if intact >= quorum {
             Verdict::Blocked
         } else if intact + unknown >= quorum {

@@ -8,8 +8,8 @@ use talos_sim::{Builder, Error, Fill, HeldUp, Replacement, Simulator};
 
 pub use exercise::Exercise;
 use strikes::{
-    back_up, damage, damage_newest_backup, destroy, flood, give_addresses, lose_time_server,
-    retire_fourth, start_time_server, wipe, write_talosconfig,
+    await_dead_vip, back_up, damage, damage_newest_backup, destroy, flood, give_addresses,
+    lose_time_server, retire_fourth, start_time_server, wipe, write_talosconfig,
 };
 
 use crate::World;
@@ -268,7 +268,8 @@ pub const ALL: &[Disaster] = &[
             write_talosconfig(world, |config| {
                 config.nodes = std::mem::replace(&mut config.endpoints, vec![world.talos.vip()]);
             })?;
-            lose_time_server(world)
+            lose_time_server(world)?;
+            await_dead_vip(world)
         },
         ..NONE_OF_ONE
     },

@@ -5,7 +5,7 @@ use std::process::{ExitStatus, Stdio};
 use e2e::World;
 use e2e::golden::{compare, filtered, replaced};
 use e2e::terminal::Terminal;
-use talos_sim::HeldUp;
+use talos_sim::{Fill, HeldUp};
 
 use crate::recover::{backed_up, bootstrapped, changes, forget};
 use crate::support::{code, ok, refused};
@@ -207,6 +207,71 @@ fn the_same_command_continues_with_the_saved_database() {
     world.talos.await_healthy(1).unwrap();
     assert_eq!(world.talos.hash_live_keys(1).unwrap(), before);
     assert!(!world.path("prod-unrestored.txt").exists());
+}
+
+#[test]
+fn a_backup_that_is_newer_than_the_last_database_is_restored_instead() {
+    let world = stored();
+    world.talos.stop_node(2).unwrap();
+    // This waits until the others have a leader.
+    world.talos.fill(Fill::Objects(0)).unwrap();
+    world.fill(320);
+    ok(&world.ours("talosctl-snapshot-take", &["-o", "newer.snapshot"]));
+    push(&world, "newer.snapshot");
+    let newest = world.talos.hash_live_keys(1).unwrap();
+    for node in [0, 1] {
+        world.talos.destroy_node(node).unwrap();
+    }
+    world.talos.start_node(2).unwrap();
+    let lost = crate::recover::nodes(&world, &[0, 1]);
+    let mut guide = guide(&world, &["--lost", &lost]);
+    guide.expect("Restore this database").answer("");
+    take_the_newest(&mut guide);
+    guide.expect("type the name of the cluster").answer("prod");
+    guide.expect("Node to restore etcd on").answer("");
+    guide.expect("type the name of the cluster").answer("prod");
+    ended(guide, 0);
+    assert_eq!(world.talos.hash_live_keys(2).unwrap(), newest);
+}
+
+/// The backup is older than the first restore, so only the wiped databases show where that was.
+#[test]
+fn a_second_restore_is_suggested_on_another_node() {
+    let world = stored();
+    all_wiped(&world);
+    let first = ["-n", &world.talos.address(0), "db.snapshot"];
+    ok(&world.ours("talosctl-recover-bootstrap", &first));
+    world.talos.stop_node(2).unwrap();
+    for node in [0, 1] {
+        world.talos.corrupt_wal(node).unwrap();
+    }
+    for node in [0, 1] {
+        world.talos.await_exits(node).unwrap();
+    }
+    forget(&world);
+    let mut guide = guide(&world, &["--lost", &world.talos.address(2)]);
+    guide.expect("Restore this database").answer("no");
+    take_the_newest(&mut guide);
+    guide.expect("type the name of the cluster").answer("prod");
+    guide.expect("Node to restore etcd on").answer("");
+    guide.expect(&format!("bootstrap -n {}", world.talos.address(1)));
+    guide.expect("type the name of the cluster").answer("no");
+    ended(guide, 2);
+}
+
+#[test]
+fn a_mistyped_workload_stops_the_guide_before_the_wipe() {
+    let world = stored();
+    let lost = salvageable(&world);
+    let mut guide = guide(&world, &["--lost", &lost, "--sleep", "web/typo"]);
+    guide.expect("Restore this database").answer("");
+    guide.expect("no running workload");
+    let transcript = ended(guide, 2);
+    assert!(
+        !transcript.contains("the same backup later"),
+        "{transcript}"
+    );
+    assert_eq!(changes(&world), []);
 }
 
 #[test]

@@ -21,12 +21,27 @@ pub(super) fn obstacles(evidence: &Evidence<'_>) -> Vec<Finding> {
         .pairs()
         .filter(|(_, condition)| runs(condition) || **condition == Condition::Stopped)
         .map(|(node, condition)| {
-            let cause = outside_cause(node).or_else(|| new_address(node));
+            let cause = old_member(node, all).or_else(|| outside_cause(node));
+            let cause = cause.or_else(|| new_address(node));
             let cause = cause.or_else(|| failing_service(node, condition));
             let cause = cause.unwrap_or_else(|| unknown_cause(node, condition, all));
             cause.on(node)
         })
         .collect()
+}
+
+/// A node that the newest database does not list. Its messages can crash the members.
+fn old_member(node: &NodeSurvey, all: &[NodeSurvey]) -> Option<Finding> {
+    let own = node.database.get()?;
+    let databases = all.iter().filter_map(|node| node.database.get());
+    let intact = databases.filter(|one| one.damage.is_none() && !one.members.is_empty());
+    let newest = intact.max_by_key(|database| database.revision)?;
+    let mut members = newest.members.iter();
+    let is_listed = members.any(|one| node.is_member(one) || node.is_called(&one.name));
+    (!is_listed && own.revision < newest.revision).then(|| {
+        Finding::fail("this node has old etcd data, and is not a member of the newest database")
+            .hint("switch this node off, because it can keep the others from starting. Wipe it when they have a quorum again")
+    })
 }
 
 /// A cause outside of etcd. A wipe or a restart of the node would not end it.

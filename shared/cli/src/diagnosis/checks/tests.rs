@@ -273,3 +273,20 @@ fn words_in_etcds_log_are_not_a_cause() {
         "{pull}"
     );
 }
+
+#[test]
+fn an_old_member_is_named_when_the_restored_cluster_has_lost_its_quorum() {
+    let mut cluster = complete(&[Is::Stopped; 3]);
+    for (node, (count, revision)) in cluster.nodes.iter_mut().zip([(2, 90), (2, 90), (3, 7)]) {
+        node.database = Observed::Is(etcdbackup::recovery::DatabaseProof {
+            members: crate::diagnosis::samples::members(count),
+            revision,
+            ..Default::default()
+        });
+    }
+    let findings = found(UNRECOVERABLE, &cluster);
+    let old = findings.iter().filter(|one| one.what.contains("old etcd"));
+    assert_eq!(old.count(), 1, "{findings:?}");
+    let reason = &reach_verdict(&cluster).reasons[0];
+    assert!(reason.starts_with("2 of 2 etcd members"), "{reason}");
+}

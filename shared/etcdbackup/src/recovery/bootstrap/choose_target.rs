@@ -6,13 +6,13 @@
 //! old disks, they can replace the restored data within seconds.
 
 use super::super::condition::Condition;
-use super::super::restored_member::restored_id;
+use super::super::restored_member::is_restored;
 use super::super::survey::{NodeSurvey, Survey};
 use talos_client::EtcdMember;
 
 /// The node to bootstrap unless the operator prefers another one: a waiting node, if possible one
 /// to which an earlier run uploaded a snapshot. If nodes are lost, a node whose IDs will be new
-/// comes first. `members` is the member list in the snapshot.
+/// comes first. `members` are those in the snapshot, and in databases that were wiped.
 pub fn suggested_target<'a>(survey: &'a Survey, members: &[EtcdMember]) -> Option<&'a NodeSurvey> {
     let waiting = survey.nodes_in(Condition::Waiting);
     waiting.min_by_key(|node| {
@@ -32,17 +32,16 @@ pub(super) fn can_be_taken_over(
     node: &NodeSurvey,
     members: &[EtcdMember],
 ) -> bool {
-    let lists = survey.nodes.iter().filter_map(|node| node.members.get());
-    let mut known = lists.flatten().chain(members);
-    let has_old_id = |member: &EtcdMember| {
-        restored_id(&member.peer_urls) == Some(member.id) && node.is_member(member)
-    };
+    let lists = survey.nodes.iter().flat_map(NodeSurvey::known_members);
+    let mut known = lists.chain(members);
+    let has_old_id = |member: &EtcdMember| is_restored(member) && node.is_member(member);
     !lost_nodes(survey).is_empty() && known.any(has_old_id)
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::super::observed::Observed;
+    use super::super::super::restored_member::restored_id;
     use super::super::super::samples::{Is, members, survey};
     use super::*;
 

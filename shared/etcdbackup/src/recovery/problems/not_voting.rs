@@ -57,7 +57,7 @@ impl NoVoteReason {
             }
             Condition::Waiting | Condition::Empty => Self::NotJoined,
             _ if member.is_some() || members.is_empty() => Self::Stopped(condition.clone()),
-            _ if may_be_joining(node, taken) => Self::Joining,
+            _ if !node.lost && may_be_joining(node, taken) => Self::Joining,
             // Such as an old control plane node that was switched on again after a restore. Its peers
             // refuse it for ever (`cluster ID mismatch` in its etcd's log).
             _ => Self::OldMember,

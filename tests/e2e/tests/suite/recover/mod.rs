@@ -95,7 +95,7 @@ fn bootstrap(world: &World, node: usize, more: &[&str]) -> Output {
     run(world, "talosctl-recover-bootstrap", &arguments)
 }
 
-fn nodes(world: &World, nodes: &[usize]) -> String {
+pub(crate) fn nodes(world: &World, nodes: &[usize]) -> String {
     let addresses = nodes.iter().map(|node| world.talos.address(*node));
     addresses.collect::<Vec<_>>().join(",")
 }

@@ -70,3 +70,18 @@ fn old_members_next_to_the_empty_etcd(world: &World) {
     let stored = crate::support::backed_up(world, &["s3://backups/prod"], &[]);
     assert_warned(&stored, &world.talos.address(0));
 }
+
+#[test]
+fn a_restored_cluster_is_not_new_when_its_restored_member_is_off_or_replaced() {
+    let world = all_lost();
+    ok(&bootstrap(&world, 0, &["db.snapshot"]));
+    world.talos.stop_node(0).unwrap();
+    // This waits until the others have a leader.
+    world.talos.fill(talos_sim::Fill::Objects(0)).unwrap();
+    let (_, report) = checked(&world, &[]);
+    assert_eq!(verdict(&report), "degraded", "{report}");
+    world.talos.wipe(0).unwrap();
+    world.talos.await_healthy(0).unwrap();
+    let (_, report) = checked(&world, &[]);
+    assert_eq!(verdict(&report), "healthy", "{report}");
+}
