@@ -213,6 +213,11 @@ pub enum ConnectError {
     /// A credential provider failed.
     #[error("cannot get S3 credentials: {0}")]
     CredentialsFailed(String),
+    /// The AWS CLI is missing, or has no session for a profile that needs one.
+    #[error(
+        "cannot get S3 credentials: the profile uses SSO or `aws login`, and the AWS CLI failed: {0}"
+    )]
+    Sso(String),
     /// Directories do not support object lock.
     #[error("`{0}` does not support object lock: it is a folder")]
     NoLock(String),

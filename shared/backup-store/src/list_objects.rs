@@ -152,4 +152,14 @@ mod tests {
             assert!(found.add_page(vec![object("b", 7, 1)]));
         }
     }
+
+    #[test]
+    fn the_size_of_all_keys_is_limited() {
+        let mut found = FoundObjects {
+            key_bytes: MOST_KEY_BYTES - 3,
+            ..FoundObjects::default()
+        };
+        assert!(found.add_page(vec![object("abc", 7, 1), object("abc", 7, 1)]));
+        assert!(!found.add_page(vec![object("d", 7, 1)]));
+    }
 }

@@ -42,6 +42,8 @@ async fn main() {
     no_credentials_are_a_configuration_error().await;
     a_hanging_metadata_service_is_not_waited_for().await;
     an_unusable_profile_is_a_configuration_error().await;
+    settings_that_aws_reads_differently_are_refused().await;
+    the_variants_of_aws_do_not_apply_to_another_endpoint().await;
     variables_give_keys_endpoint_and_region().await;
     white_space_around_variables_is_ignored().await;
     the_special_endpoint_wins_over_the_general_one().await;
@@ -160,6 +162,45 @@ async fn an_unusable_profile_is_a_configuration_error() {
             "{text}"
         );
     }
+}
+
+/// With each of them, the SDK would find no endpoint and use AWS.
+async fn settings_that_aws_reads_differently_are_refused() {
+    let endpoint = "endpoint_url = http://127.0.0.1:1\n";
+    let unrelated = ("AWS_REGION", "garage");
+    for (sections, variable, reason) in [
+        (
+            "[profile nas]",
+            ("AWS_DEFAULT_PROFILE", "nas"),
+            "set AWS_PROFILE",
+        ),
+        ("[default]", ("AWS_PROFILE", ""), "AWS_PROFILE is empty"),
+        (
+            "[profile default]\n[default]",
+            unrelated,
+            "two default profiles",
+        ),
+        (
+            "[default]\nservices = nope\n[profile nas]",
+            unrelated,
+            "no section `[services nope]`",
+        ),
+    ] {
+        let home = home_with(&format!("{sections}\n{endpoint}"));
+        let text = run(home.path(), &[KEYS[0], KEYS[1], variable]).await;
+        assert!(
+            text.starts_with("exit 78") && text.contains(reason),
+            "{text}"
+        );
+    }
+}
+
+async fn the_variants_of_aws_do_not_apply_to_another_endpoint() {
+    let server = Server::start().await;
+    let home = home_with("[default]\nuse_dualstack_endpoint = true\nuse_fips_endpoint = true\n");
+    let endpoint = ("AWS_ENDPOINT_URL_S3", server.url.as_str());
+    let text = run(home.path(), &[KEYS[0], KEYS[1], endpoint]).await;
+    assert!(text.starts_with("exit 0"), "{text}");
 }
 
 async fn variables_give_keys_endpoint_and_region() {
@@ -312,6 +353,12 @@ async fn the_aws_cli_gives_the_keys_of_an_sso_profile() {
     let endpoint = ("AWS_ENDPOINT_URL_S3", server.url.as_str());
     let text = run(home.path(), &[endpoint, ("PATH", path.as_str())]).await;
     assert!(text.starts_with("exit 0"), "{text}");
+    std::fs::write(&program, "#!/bin/sh\nexit 127\n").unwrap();
+    let text = run(home.path(), &[endpoint, ("PATH", path.as_str())]).await;
+    assert!(
+        text.starts_with("exit 77") && text.contains("`aws sso login`"),
+        "{text}"
+    );
 }
 
 async fn an_unreadable_token_file_is_named() {

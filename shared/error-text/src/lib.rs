@@ -14,7 +14,13 @@ pub fn describe(error: &(dyn Error + 'static)) -> String {
     }
     // An `io::Error` has the text of its content, which can be another one.
     let content = io_error.and_then(io::Error::get_ref);
-    content.map_or_else(|| error.to_string(), |content| describe(content))
+    content.map_or_else(|| reword(&error.to_string()), |content| describe(content))
+}
+
+/// Replaces the debug output that rustls shows for a common mistake.
+pub fn reword(text: &str) -> String {
+    let words = "the certificate is self-signed or that of a CA";
+    text.replace("Other(OtherError(CaUsedAsEndEntity))", words)
 }
 
 /// An error and its causes. This includes the content of an `io::Error`, which its `source()` skips.

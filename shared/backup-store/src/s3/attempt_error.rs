@@ -126,7 +126,8 @@ impl AttemptError {
     pub(super) fn from_connector(error: &ConnectorError) -> Self {
         let tls = error_chain::find_cause::<rustls::Error>(error);
         if let Some(rustls::Error::InvalidCertificate(reason)) = tls {
-            return Self::new(Kind::Untrusted, error_chain::one_line(&format!("{reason}")));
+            let reason = error_text::reword(&reason.to_string());
+            return Self::new(Kind::Untrusted, error_chain::one_line(&reason));
         }
         // Only a failed connection proves that nothing was sent.
         let connecting = error_chain::find_cause::<hyper_util::client::legacy::Error>(error)
@@ -208,5 +209,17 @@ mod tests {
         let broken = ConnectorError::io(rustls::Error::DecryptError.into());
         let error = AttemptError::from_connector(&broken);
         assert_eq!(error.kind, Kind::Lost);
+    }
+
+    #[test]
+    fn a_self_signed_certificate_is_described_in_words() {
+        #[derive(Debug, thiserror::Error)]
+        #[error("as in webpki")]
+        struct CaUsedAsEndEntity;
+        let reason = rustls::OtherError(std::sync::Arc::new(CaUsedAsEndEntity));
+        let tls = rustls::Error::InvalidCertificate(rustls::CertificateError::Other(reason));
+        assert!(error_text::describe(&tls).contains("self-signed"), "{tls}");
+        let error = AttemptError::from_connector(&ConnectorError::io(tls.into()));
+        assert!(error.text.contains("self-signed"), "{error}");
     }
 }

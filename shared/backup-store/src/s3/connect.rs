@@ -86,22 +86,55 @@ fn configured(loaded: &SdkConfig, options: &StoreOptions, endpoint: Option<&Url>
                 .build(),
         )
         .force_path_style(endpoint::by_path(endpoint));
+    if endpoint.is_some() {
+        // Both choose among the endpoints of AWS, and the SDK refuses them with any other one.
+        config = config.use_dual_stack(false).use_fips(false);
+    }
     config.set_endpoint_url(endpoint.map(Url::to_string));
     config
 }
 
 /// Checks the AWS files. The SDK ignores a file that it cannot parse, and an unknown profile if there
-/// are keys elsewhere. Then requests would go to AWS instead of the endpoint in that profile.
+/// are keys elsewhere. It also chooses other sections than `aws`. Then requests would go to AWS instead
+/// of the endpoint in that profile.
 async fn check_profile() -> Result<(), ConnectError> {
     let profiles = profile::load(&Fs::real(), &Env::real(), &Default::default(), None).await;
     let profiles = profiles
         .map_err(|error| ConnectError::AwsConfiguration(error_chain::join_messages(&error)))?;
     let name = profiles.selected_profile();
-    if ["", "default"].contains(&name) || profiles.get_profile(name).is_some() {
+    let selected = profiles.get_profile(name);
+    let is_set = |variable| std::env::var(variable).is_ok_and(|value| !value.is_empty());
+    let sections = config_sections();
+    let position = |section: &str| sections.iter().position(|one| one == section);
+    let defaults = position("profile default").zip(position("default"));
+    let services = selected.and_then(|profile| profile.get("services"));
+    let services = services.map(|name| format!("services {name}"));
+    let what = if is_set("AWS_DEFAULT_PROFILE") && !is_set("AWS_PROFILE") {
+        "AWS_DEFAULT_PROFILE is not supported: set AWS_PROFILE to the same value".to_owned()
+    } else if name.is_empty() && profiles.get_profile("default").is_some() {
+        "AWS_PROFILE is empty".to_owned()
+    } else if selected.is_none() && !["", "default"].contains(&name) {
+        format!("there is no profile `{name}`")
+    } else if name == "default" && defaults.is_some_and(|(prefixed, plain)| prefixed < plain) {
+        "there are two default profiles: merge `[profile default]` into `[default]`".to_owned()
+    } else if let Some(missing) = services.filter(|services| position(services).is_none()) {
+        format!("there is no section `[{missing}]`")
+    } else {
         return Ok(());
-    }
-    let what = format!("there is no profile `{}`", error_chain::one_line(name));
-    Err(ConnectError::AwsConfiguration(what))
+    };
+    Err(ConnectError::AwsConfiguration(error_chain::one_line(&what)))
+}
+
+/// The names of the sections in the config file, which the SDK does not report.
+fn config_sections() -> Vec<String> {
+    let file = std::env::var("AWS_CONFIG_FILE").unwrap_or_else(|_| "~/.aws/config".to_owned());
+    let in_home = file.strip_prefix("~/").zip(std::env::home_dir());
+    let file = in_home.map_or_else(|| file.clone().into(), |(rest, home)| home.join(rest));
+    let text = std::fs::read_to_string(file).unwrap_or_default();
+    let names = text
+        .lines()
+        .filter_map(|line| line.strip_prefix('[')?.split_once(']'));
+    names.map(|(name, _)| error_chain::one_line(name)).collect()
 }
 
 /// Loads profile and environment with the SDK.

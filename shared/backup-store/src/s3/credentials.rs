@@ -54,6 +54,10 @@ pub(super) async fn find(
     if first.as_ref().is_err_and(needs_aws_cli) {
         chain = SharedCredentialsProvider::new(CredentialProcessProvider::new(AWS_CLI.to_owned()));
         first = ask(&chain).await;
+        if let Err(error) = &first {
+            let cause = AttemptError::from_credentials(error);
+            return Err(ConnectError::Sso(cause.to_string()));
+        }
     }
     match first {
         Ok(first) => Ok(SharedCredentialsProvider::new(Primed {

@@ -26,6 +26,9 @@ const BUCKET_HOSTS: &[&str] = &[
     "linodeobjects.com",
     "vultrobjects.com",
     "exo.io",
+    "fly.storage.tigris.dev",
+    "t3.storage.dev",
+    "storage.yandexcloud.net",
 ];
 
 /// Parses an `http://` or `https://` URL.
@@ -189,6 +192,15 @@ mod tests {
                 "https://host/storage/v1/s3/backups/",
                 Some("https://host/storage/v1/s3"),
             ),
+            (
+                "https://backups.fly.storage.tigris.dev",
+                Some("https://fly.storage.tigris.dev"),
+            ),
+            (
+                "https://backups.storage.yandexcloud.net",
+                Some("https://storage.yandexcloud.net"),
+            ),
+            ("https://backups.storage.example.org", None),
             ("https://backups.example.org", None),
             ("https://backups:9000", None),
             ("https://fsn1.your-objectstorage.com", None),

@@ -65,7 +65,8 @@ fn next_page(page: &ListObjectsV2Output) -> Option<PageStart> {
     if !page.is_truncated.unwrap_or_default() {
         return None;
     }
-    if let Some(token) = &page.next_continuation_token {
+    let token = page.next_continuation_token.as_ref();
+    if let Some(token) = token.filter(|token| !token.is_empty()) {
         return Some(PageStart::Token(token.clone()));
     }
     let keys = page
@@ -105,4 +106,19 @@ fn decoded(page: &ListObjectsV2Output, key: &str) -> Option<String> {
     let blanks = key.replace('+', " ");
     let decoded = percent_decode_str(&blanks).decode_utf8();
     decoded.ok().map(std::borrow::Cow::into_owned)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_empty_token_counts_as_none() {
+        let page = ListObjectsV2Output::builder()
+            .is_truncated(true)
+            .next_continuation_token("")
+            .contents(aws_sdk_s3::types::Object::builder().key("a").build());
+        let next = next_page(&page.build());
+        assert!(matches!(next, Some(PageStart::After(key)) if key == "a"));
+    }
 }

@@ -57,7 +57,8 @@ pub(super) async fn open(
     prefix: &str,
     options: &StoreOptions,
 ) -> Result<Arc<dyn Store>, ConnectError> {
-    let bucket = connect::bucket(bucket, options).await?;
+    // The future of the SDK is large, and would be part of that of every caller.
+    let bucket = Box::pin(connect::bucket(bucket, options)).await?;
     Ok(Arc::new(S3Store {
         bucket: Arc::new(bucket),
         prefix: prefix.to_owned(),

@@ -222,7 +222,7 @@ impl From<ConnectError> for Failure {
     fn from(error: ConnectError) -> Self {
         let exit = match &error {
             ConnectError::CredentialsLate(_) => Exit::Unreachable,
-            ConnectError::CredentialsFailed(_) => Exit::NotPermitted,
+            ConnectError::CredentialsFailed(_) | ConnectError::Sso(_) => Exit::NotPermitted,
             ConnectError::NoLock(_) | ConnectError::NotAUrl => Exit::Usage,
             _ => Exit::Config,
         };
@@ -245,6 +245,9 @@ impl From<ConnectError> for Failure {
             ConnectError::AwsConfiguration(_) => "check the AWS variables and the files in ~/.aws",
             ConnectError::CredentialsLate(_) | ConnectError::CredentialsFailed(_) => {
                 TRY_CREDENTIALS
+            }
+            ConnectError::Sso(_) => {
+                "install version 2 of the AWS CLI, and run `aws sso login` or `aws login`"
             }
             ConnectError::NoLock(_) => {
                 "remove `--lock-for`, or back up to this directory separately"
