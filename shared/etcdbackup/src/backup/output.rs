@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -256,6 +256,8 @@ impl PartFile {
             match fs::hard_link(&self.part, &self.path) {
                 // The `.part` name is removed when this is dropped.
                 Ok(()) => return Ok(()),
+                // NFS can report an error for a link that it has created.
+                Err(_) if self.is_linked() => return Ok(()),
                 Err(error) if error.kind() == ErrorKind::AlreadyExists || self.path.exists() => {
                     return Err(already_exists(&self.path));
                 }
@@ -266,6 +268,12 @@ impl PartFile {
         fs::rename(&self.part, &self.path).map_err(|error| io_failure(&self.path, &error))?;
         self.keep = true;
         Ok(())
+    }
+
+    fn is_linked(&self) -> bool {
+        let id = |file: fs::Metadata| (file.dev(), file.ino());
+        let found = self.path.symlink_metadata().map(id).ok();
+        self.file.metadata().is_ok_and(|own| found == Some(id(own)))
     }
 }
 
@@ -340,6 +348,17 @@ mod tests {
         assert_eq!(fs::read(&path).unwrap(), b"theirs");
         assert!(write(&path, false).is_err());
         write(&path, true).unwrap().publish().unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"new");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_link_that_exists_despite_an_error_is_a_success() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("db");
+        let target = write(&path, false).unwrap();
+        fs::hard_link(folder.path().join("db.part"), &path).unwrap();
+        target.publish().unwrap();
         assert_eq!(fs::read(&path).unwrap(), b"new");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
