@@ -40,6 +40,8 @@ pub use reset::EtcdPartition;
 pub use resources::{ClusterMember, EtcdConfig, MachineStatus, MachineType, Volume};
 pub use services::{Service, ServiceEvent};
 pub use snapshot_candidates::{SnapshotCandidate, SnapshotCandidates, rank_snapshot_nodes};
-pub use talosconfig::{Context, IN_POD, TalosconfigSelection, list_contexts, read_context};
+pub use talosconfig::{
+    Context, IN_POD, TalosconfigSelection, list_contexts, read_authorities, read_context,
+};
 pub use talosconfig_error::{TalosconfigError, TalosconfigFault};
 pub use upload::UploadError;

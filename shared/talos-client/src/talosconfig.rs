@@ -32,13 +32,21 @@ pub struct TalosconfigSelection {
 #[derive(Deserialize)]
 struct File {
     context: Option<String>,
-    contexts: Option<BTreeMap<String, Entry>>,
+    contexts: Option<BTreeMap<String, Option<Entry>>>,
+}
+
+impl File {
+    /// The contexts, without those that are null.
+    fn into_contexts(self) -> impl Iterator<Item = (String, Entry)> {
+        let contexts = self.contexts.into_iter().flatten();
+        contexts.filter_map(|(name, entry)| Some((name, entry?)))
+    }
 }
 
 #[derive(Deserialize)]
 struct Entry {
-    endpoints: Option<Vec<String>>,
-    nodes: Option<Vec<String>>,
+    endpoints: Option<Vec<Option<String>>>,
+    nodes: Option<Vec<Option<String>>>,
     ca: Option<String>,
     crt: Option<String>,
     key: Option<String>,
@@ -93,8 +101,22 @@ impl Context {
 /// The talosconfig is missing or cannot be read.
 pub fn list_contexts(selection: &TalosconfigSelection) -> Result<Vec<String>, TalosconfigError> {
     let (file, text) = read(selection)?;
-    let contexts = parsed(&text, &file)?.contexts.unwrap_or_default();
-    Ok(contexts.into_keys().collect())
+    let contexts = parsed(&text, &file)?.into_contexts();
+    Ok(contexts.map(|(name, _)| name).collect())
+}
+
+/// Reads the CA of each context that has one, in PEM. It is empty if it cannot be decoded.
+///
+/// # Errors
+/// The talosconfig is missing or cannot be read.
+pub fn read_authorities(
+    selection: &TalosconfigSelection,
+) -> Result<BTreeMap<String, String>, TalosconfigError> {
+    let (file, text) = read(selection)?;
+    let contexts = parsed(&text, &file)?.into_contexts();
+    let with_ca = contexts.filter(|(_, entry)| entry.ca.as_ref().is_some_and(|ca| !ca.is_empty()));
+    let decoded = with_ca.map(|(name, entry)| (name, decode(entry.ca).unwrap_or_default()));
+    Ok(decoded.collect())
 }
 
 /// Reads the selected context, which needs no endpoints.
@@ -162,8 +184,8 @@ pub(super) fn parse(
     }
     let parsed = parsed(text, file)?;
     let name = selection.context.clone().filter(|name| !name.is_empty());
-    let name = name.or(parsed.context).unwrap_or_default();
-    let mut contexts = parsed.contexts.unwrap_or_default();
+    let name = name.or(parsed.context.clone()).unwrap_or_default();
+    let mut contexts: BTreeMap<String, Entry> = parsed.into_contexts().collect();
     let Some(entry) = contexts.remove(&name) else {
         let known = contexts.into_keys().collect();
         return Err(wrong(TalosconfigFault::NoContext { name, known }));
@@ -175,8 +197,8 @@ pub(super) fn parse(
         true => own.clone(),
         false => typed.clone(),
     };
-    let own_endpoints = entry.endpoints.unwrap_or_default();
-    let own_nodes = entry.nodes.unwrap_or_default();
+    let own_endpoints = entry.endpoints.into_iter().flatten().flatten().collect();
+    let own_nodes = entry.nodes.into_iter().flatten().flatten().collect();
     let endpoints = or(&selection.endpoints, &own_endpoints);
     if endpoints.is_empty() {
         return Err(wrong(TalosconfigFault::NoEndpoints(name)));
@@ -270,6 +292,14 @@ mod tests {
         let context = read(&text, &typed).unwrap();
         assert_eq!(context.own_endpoints, [""; 0]);
         assert_eq!((context.nodes.len(), context.proxy.as_str()), (0, ""));
+    }
+
+    #[test]
+    fn null_contexts_and_null_nodes_are_left_out() {
+        let text = sample().replace("[n1]", "[null, n1]") + "  b:\n";
+        let context = read(&text, &TalosconfigSelection::default()).unwrap();
+        assert_eq!(context.nodes, ["n1"]);
+        assert!(context.other_authorities.is_empty());
     }
 
     #[test]
