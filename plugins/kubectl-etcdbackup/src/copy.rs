@@ -6,6 +6,7 @@ use std::sync::Arc;
 use backup_encryption::Recipients;
 use backup_store::{Destination, Store, StoreError, StoreOptions};
 use clap::Args;
+use etcdbackup::advice::page;
 use etcdbackup::catalogue::{self, CatalogueEntry, ObjectName};
 use etcdbackup::clock;
 use etcdbackup::failure::{Exit, Failure};
@@ -13,6 +14,7 @@ use etcdbackup::signature::{CheckedBackup, SignedDocument, Signer};
 use etcdbackup::transfer::{
     self, BackupSelection, CopyOptions, CopyOutcome, CopyResult, CopyVerifiedBy, Reencryption,
 };
+use etcdbackup::verify::{VerifyVerdict, read_record};
 use etcdbackup_cli::table::table;
 use etcdbackup_cli::{
     Context, KubernetesFlags, ListFormat, LockFlags, StoredFlags, Trust, env, format, parse_since,
@@ -98,6 +100,10 @@ pub(crate) async fn run(
     let signing = recipients
         .map(|recipients| Signing::load(&copy, recipients, &destination))
         .transpose()?;
+    let trusted = match &signing {
+        Some(signing) => signing.trust.cas.clone(),
+        None => copy.stored.author.trust()?.cas,
+    };
     let selection = match (copy.all, copy.since) {
         (true, _) => BackupSelection::All,
         (false, Some(time)) => BackupSelection::Since(time),
@@ -121,6 +127,7 @@ pub(crate) async fn run(
         existing,
         to,
         identities,
+        trusted,
         dry_run: copy.dry_run,
     };
     let mut done = Vec::new();
@@ -184,7 +191,6 @@ impl Signing {
                 recipients: Arc::new(recipients),
                 lock: copy.lock.lock(),
                 signer: Arc::new(signer),
-                trusted: trust.cas.clone(),
             },
             trust,
         })
@@ -199,14 +205,35 @@ impl Signing {
     ) -> Result<CopyResult, Failure> {
         let mut cancel = context.cancel.clone();
         let (from, key, to) = (copying.from.as_ref(), &entry.key, &self.reencryption);
-        let reading = CheckedBackup::read(from, key, &self.trust.cas);
+        let (signer, cas) = (&to.signer, &copying.trusted);
+        signer.check_cluster(&name.cluster, cas, "--talos-context")?;
+        let reading = CheckedBackup::read(from, key, cas);
         let backup = cancel.unless_stopped(reading).await??;
         let url = from.url_of(key);
         self.trust
             .check(&backup.author, &url, is_specified, &context.ui)?;
+        // Readers do not warn about backups of an administrator, so this is the last chance.
+        if let Some(late) = backup.late_arrival(entry.modified) {
+            if !is_specified {
+                let page = page("retention.md");
+                let hint = format!(
+                    "if it is a copy, specify its full URL; for many, see the end of {page}"
+                );
+                return Err(Failure::new(Exit::Data, format!("{url}: {late}")).hint(hint));
+            }
+            context.ui.warn(&format!("{url}: {late}"));
+        }
+        let signed = backup.signed_manifest().map(|manifest| &manifest.stored);
+        let record = read_record(from, (key, Some(entry.size)), signed, cas);
+        let record = cancel.unless_stopped(record).await??;
+        if record.is_some_and(|record| record.verdict == VerifyVerdict::Failed) {
+            let what = format!("{url}: not signed again: it failed its last verification");
+            let hint = "see why with `kubectl etcdbackup verify`; a copy without `-r` and `-R` keeps it as it is";
+            return Err(Failure::new(Exit::Data, what).hint(hint));
+        }
         match backup.signed_manifest() {
             Some(manifest) if manifest.is_for(&to.recipients.fingerprints) => {
-                transfer::copy_and_sign(copying, entry, &backup, &to.signer, cancel).await
+                transfer::copy_and_sign(copying, entry, &backup, signer, cancel).await
             }
             _ => transfer::reencrypt(copying, to, (name, entry), &backup, cancel).await,
         }

@@ -1,14 +1,16 @@
 //! `verify`: checks stored backups.
 
 use backup_encryption::{RecipientStanza, Recipients, recipient_lines};
+use backup_store::Store;
 use clap::Args;
 use etcdbackup::backup::MAX_SIZE;
+use etcdbackup::catalogue::ObjectName;
 use etcdbackup::clock;
 use etcdbackup::drill::AssertionOutcome;
 use etcdbackup::failure::{Exit, Failure};
-use etcdbackup::signature::{SignedDocument, Signer};
+use etcdbackup::signature::{SignedDocument, Signer, TrustedCas};
 use etcdbackup::verify::{
-    self, DeepSettings, ExpectedRecipients, LocatedBackups, Verification, VerifyDepth,
+    self, DeepSettings, ExpectedRecipients, LocatedBackups, SignedSince, Verification, VerifyDepth,
     VerifySettings, VerifyVerdict, WantedBackups,
 };
 use etcdbackup_cli::{
@@ -83,7 +85,7 @@ pub(crate) async fn run(
         depth: depth(&flags)?,
         recipients: expected(&flags)?,
         trusted: trust.cas,
-        signed_since: None,
+        signed_since: SignedSince::Never,
     };
     // The record of a real verification is not replaced if only the header was read.
     let is_stored = !flags.no_record && !matches!(settings.depth, VerifyDepth::Header);
@@ -101,7 +103,7 @@ pub(crate) async fn run(
     let signed_since = located.signed_since(&settings.trusted);
     settings.signed_since = context
         .wait_for("looking for signed backups", signed_since)
-        .await?;
+        .await??;
     let records = is_stored.then_some(signer.as_ref());
     let (found, error) = verify_all(&located, &settings, records, &context).await;
     let signal = error.filter(|exit| exit.is_signal());
@@ -181,12 +183,9 @@ async fn verify_all(
         let verifying = verify::verify(store, key, settings, context.cancel.clone());
         let what = format!("verifying {}", store.url_of(key));
         match context.ui.wait_for(&what, verifying).await {
-            Ok(one) => {
-                if let Some(signer) = records
-                    && let Err(error) = verify::store_record(store, key, &one, signer).await
-                {
-                    not_stored.get_or_insert(error);
-                }
+            Ok(mut one) => {
+                let recorded = record(store, key, &mut one, records, &settings.trusted).await;
+                not_stored = not_stored.or(recorded.err().filter(|_| records.is_some()));
                 found.push(one);
             }
             Err(failure) => {
@@ -199,12 +198,36 @@ async fn verify_all(
             }
         }
     }
-    if let Some(error) = not_stored {
+    if let Some(reason) = not_stored {
         context
             .ui
-            .warn(&format!("verification records were not stored: {error}"));
+            .warn(&format!("verification records were not stored: {reason}"));
     }
     (found, first_error)
+}
+
+/// Compares a result with the stored one, and replaces that if `records` and the signer allow it. An error
+/// is the reason why it is not stored.
+async fn record(
+    store: &dyn Store,
+    key: &str,
+    found: &mut Verification,
+    records: Option<Option<&Signer>>,
+    trusted: &TrustedCas,
+) -> Result<(), String> {
+    let is_kept = verify::keep_deeper_result(store, key, found, trusted).await;
+    let is_kept = is_kept.map_err(|error| error.to_string())?;
+    let Some(signer) = records.filter(|_| !is_kept) else {
+        return Ok(());
+    };
+    if let Some((signer, name)) = signer.zip(ObjectName::parse(&found.object))
+        && let Err(failure) = signer.check_cluster(&name.cluster, trusted, "--talos-context")
+    {
+        let hint = failure.hint.as_ref().map_or("", |hint| &hint.text);
+        return Err(format!("{failure}; {hint}"));
+    }
+    let stored = verify::store_record(store, key, found, signer).await;
+    stored.map_err(|error| error.to_string())
 }
 
 /// Shows the worst results first. Backups with the same result share one entry, which names the newest.

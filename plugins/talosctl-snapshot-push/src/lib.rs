@@ -89,9 +89,10 @@ async fn run(cli: Push, context: Context) -> Result<Exit, Failure> {
         raw,
         signer: signer(
             SignedDocument::Manifest,
-            &cli.talosconfig.selection(),
+            &cluster,
+            (&cli.talosconfig.selection(), "--context"),
             &context.ui,
-        ),
+        )?,
         ..cli.publish.publication(destinations, cluster, from_stdin)?
     };
     let mut source: Box<dyn SnapshotSource> = if from_stdin {

@@ -54,16 +54,31 @@ impl AuthorFlags {
     }
 }
 
-/// Loads the identity that signs backups. Without one, backups are stored unsigned.
+/// Loads the identity that signs backups of `cluster`. Without one, backups are stored unsigned.
+/// `context_flag` is the flag that selects a Talos context.
+///
+/// # Errors
+/// The cluster has another context in the talosconfig, whose CA would reject the signature.
 pub fn signer(
     document: SignedDocument,
-    selection: &TalosconfigSelection,
+    cluster: &str,
+    (selection, context_flag): (&TalosconfigSelection, &str),
     ui: &Ui,
-) -> Option<Arc<Signer>> {
-    Signer::load(document, selection)
-        .inspect_err(|error| ui.note(&format!("continuing without a signature: {error}")))
-        .ok()
-        .map(Arc::new)
+) -> Result<Option<Arc<Signer>>, Failure> {
+    let usable = Signer::load(document, selection).and_then(|signer| {
+        signer.check_cluster(&signer.context, &signer.cas, context_flag)?;
+        Ok(signer)
+    });
+    match usable {
+        Ok(signer) => {
+            signer.check_cluster(cluster, &signer.cas, context_flag)?;
+            Ok(Some(Arc::new(signer)))
+        }
+        Err(error) => {
+            ui.note(&format!("continuing without a signature: {error}"));
+            Ok(None)
+        }
+    }
 }
 
 /// Opens the `backup` at `key`, and warns if it arrived late.
@@ -134,7 +149,7 @@ impl Trust {
     /// # Errors
     /// There is none.
     pub fn require_ca(&self) -> Result<(), Failure> {
-        if self.cas.is_empty() {
+        if !self.cas.checks_all() {
             let what = "no Talos CA to check the signature against";
             let hint = "specify a talosconfig, or a CA with `--talos-ca`";
             return Err(Failure::new(Exit::Config, what).hint(hint));
@@ -142,10 +157,13 @@ impl Trust {
         Ok(())
     }
 
-    /// Says once that signatures are not checked, if there is no CA.
+    /// Says once that signatures are not checked, if a CA is missing.
     pub fn note_missing_ca(&self, ui: &Ui) {
-        if self.cas.is_empty() && !self.has_warned.replace(true) {
-            ui.note("signatures are not checked, because neither a talosconfig nor `--talos-ca` was specified");
+        if !self.cas.checks_all() && !self.has_warned.replace(true) {
+            ui.note(match self.cas.is_empty() {
+                true => "signatures are not checked, because neither a talosconfig nor `--talos-ca` was specified",
+                false => "signatures are not checked for clusters without a CA in the talosconfig",
+            });
         }
     }
 

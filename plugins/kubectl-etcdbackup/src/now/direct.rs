@@ -63,13 +63,14 @@ async fn back_up(
     warn_store_in_cluster(&now, context).await;
     let selection = now.talos.selection();
     let talos = context.connect(&selection)?;
-    // The certificate is read now, because Talos may replace it in a pod while the backup runs.
-    let signer = signer(SignedDocument::Manifest, &selection, &context.ui);
     let cluster = now
         .cluster_name
         .clone()
         .unwrap_or_else(|| talos.context.clone());
     *known_cluster = Some(cluster.clone());
+    // The certificate is read now, because Talos may replace it in a pod while the backup runs.
+    let identity = (&selection, "--talos-context");
+    let signer = signer(SignedDocument::Manifest, &cluster, identity, &context.ui)?;
     if now.destinations.is_empty() {
         return Err(context.no_destination("no destination to store the backup in"));
     }

@@ -80,7 +80,11 @@ impl Row<'_> {
     }
 
     fn cluster(&self) -> String {
-        let group = if self.all.unsigned { " (unsigned)" } else { "" };
+        let group = match (self.all.unsigned, self.all.unchecked) {
+            (true, _) => " (unsigned)",
+            (_, true) => " (signatures not checked)",
+            _ => "",
+        };
         self.all.cluster.clone() + group
     }
 }
@@ -261,7 +265,7 @@ fn cluster(pruned: &Pruned, all: &ClusterBackups, planned: &Planned, deleting: b
         .collect();
     let refused = planned.plan.refused.as_ref();
     json!({
-        "cluster": all.cluster, "unsigned": all.unsigned,
+        "cluster": all.cluster, "unsigned": all.unsigned, "unchecked": all.unchecked,
         "refused": refused.map(|refusal| &refusal.what),
         "intervalSeconds": planned.plan.interval.map(|interval| interval.as_secs()),
         "newestVerified": planned.verified.and_then(|at| all.backups.get(at)).map(url),

@@ -79,7 +79,8 @@ fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Ad
             "anyone may have made this backup. Run a new one, which is signed",
             back_up(),
         ),
-        ProblemCause::Doubtful(_) => ("see why", verify("--deep")),
+        ProblemCause::Doubtful(_, depth) if depth == "drill" => ("see why", verify("--drill")),
+        ProblemCause::Doubtful(..) => ("see why", verify("--deep")),
         ProblemCause::Unverified(_) => ("verify one", verify("--deep")),
         ProblemCause::Undrilled(_) => ("run a drill", verify("--drill")),
         ProblemCause::Suspended { namespace, name } => (

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::refusal::PruneRefusal;
 use super::stored_backup::{StoredBackup, companion_keys, late_arrival};
 use crate::catalogue::{EntryKind, MANIFEST_FOLDER, ObjectName, classify};
-use crate::signature::{CheckedBackup, TrustedCas};
+use crate::signature::{Author, CheckedBackup, SignatureError, TrustedCas};
 use crate::verify::RECORD_FOLDER;
 use backup_store::{OpenUpload, Store, StoreError, StoredObject};
 
@@ -22,8 +22,10 @@ pub struct ClusterBackups {
     pub cluster: String,
     /// Its backups.
     pub backups: Vec<StoredBackup>,
-    /// Whether these are the backups without a valid signature, while others have one.
+    /// Whether these are the backups without a valid signature, while others have a signature.
     pub unsigned: bool,
+    /// Whether these are the backups with a signature whose CA is not known.
+    pub unchecked: bool,
     /// Why the newest signed backup cannot be trusted.
     pub(super) doubt: Option<PruneRefusal>,
 }
@@ -37,6 +39,7 @@ impl ClusterBackups {
             cluster,
             backups,
             unsigned: false,
+            unchecked: false,
             doubt: None,
         }
     }
@@ -45,6 +48,14 @@ impl ClusterBackups {
     pub fn times(&self) -> Vec<i64> {
         self.backups.iter().map(|backup| backup.taken_at).collect()
     }
+}
+
+/// The groups of a cluster's backups, in the order in which they are shown.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Group {
+    Signed,
+    Unchecked,
+    Unsigned,
 }
 
 /// A file that is not a usable backup. It is never deleted.
@@ -163,8 +174,9 @@ impl BackupInventory {
         }
     }
 
-    /// Separates backups with a valid signature from those without. The whole policy is applied to each
-    /// group, so that somebody who can only write to the store cannot displace signed backups.
+    /// Separates backups with a valid signature, with one whose CA is not known, and without one. The whole
+    /// policy is applied to each group, so that somebody who can only write to the store cannot displace
+    /// signed backups.
     ///
     /// # Errors
     /// A signature cannot be read.
@@ -176,33 +188,30 @@ impl BackupInventory {
         let mut groups = Vec::new();
         for all in std::mem::take(&mut self.clusters) {
             let backups = stream::iter(all.backups)
-                .map(|backup| read_signature(store, backup, trusted))
+                .map(|backup| read_signature(store, backup, &all.cluster, trusted))
                 .buffered(PARALLEL_READS)
                 .try_collect::<Vec<_>>()
                 .await?;
             let newest = backups
                 .iter()
-                .find_map(|one| Some((one, one.signed.as_ref()?.bytes)));
+                .find_map(|(_, one)| Some((one, one.signed.as_ref()?.bytes)));
             // A signed backup with another size is damaged or was replaced.
             let damaged = newest.filter(|(newest, signed)| newest.size != *signed);
             let doubt = damaged.map(|(newest, signed)| {
                 PruneRefusal::wrong_size(&store.url_of(&newest.key), newest.size, signed)
             });
-            let (signed, unsigned): (Vec<_>, Vec<_>) = backups.into_iter().partition(|one| {
-                let signed = one.signed.as_ref();
-                signed.is_some_and(|signed| signed.bytes == one.size)
-            });
-            let is_mixed = !signed.is_empty();
-            for (backups, unsigned) in [(signed, false), (unsigned, is_mixed)] {
-                if !backups.is_empty() {
-                    groups.push(ClusterBackups {
-                        cluster: all.cluster.clone(),
-                        backups,
-                        unsigned,
-                        doubt: doubt.clone(),
-                    });
-                }
+            let mut by_group: BTreeMap<Group, Vec<StoredBackup>> = BTreeMap::new();
+            for (group, backup) in backups {
+                by_group.entry(group).or_default().push(backup);
             }
+            let is_mixed = by_group.len() > 1;
+            groups.extend(by_group.into_iter().map(|(group, backups)| ClusterBackups {
+                cluster: all.cluster.clone(),
+                backups,
+                unsigned: is_mixed && group == Group::Unsigned,
+                unchecked: group == Group::Unchecked,
+                doubt: doubt.clone(),
+            }));
         }
         self.clusters = groups;
         Ok(())
@@ -231,19 +240,29 @@ impl BackupInventory {
     }
 }
 
-/// Adds the content that the signature of a backup covers.
+/// Finds the group of a backup, and adds the content that its signature covers.
 async fn read_signature(
     store: &dyn Store,
     mut backup: StoredBackup,
+    cluster: &str,
     trusted: &TrustedCas,
-) -> Result<StoredBackup, StoreError> {
-    if backup.has_manifest() {
-        let checked = CheckedBackup::read(store, &backup.key, trusted).await?;
-        backup.signed = checked
-            .signed_manifest()
-            .map(|manifest| manifest.stored.clone());
+) -> Result<(Group, StoredBackup), StoreError> {
+    if !backup.has_signature() {
+        return Ok((Group::Unsigned, backup));
     }
-    Ok(backup)
+    if !trusted.checks_cluster(cluster) {
+        return Ok((Group::Unchecked, backup));
+    }
+    let checked = CheckedBackup::read(store, &backup.key, trusted).await?;
+    backup.signed = checked
+        .signed_manifest()
+        .map(|manifest| manifest.stored.clone());
+    let group = match checked.of_size(backup.size).author {
+        Author::Signed(_) => Group::Signed,
+        Author::Unproven(SignatureError::NotTrusted(_)) => Group::Unchecked,
+        _ => Group::Unsigned,
+    };
+    Ok((group, backup))
 }
 
 /// The files that belong to no backup, by kind and key.

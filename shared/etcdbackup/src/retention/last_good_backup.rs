@@ -19,16 +19,17 @@ pub async fn check_newest(
     trusted: &TrustedCas,
 ) -> Result<(NewestFindings, Option<StoreError>), StoreError> {
     let mut findings = NewestFindings::default();
+    let mut denied = None;
     match newest_verified(store, all, trusted).await {
         Ok(verified) => findings.verified = verified,
-        Err(error) if error.is_denied() => return Ok((findings, Some(error))),
+        Err(error) if error.is_denied() => denied = Some(error),
         Err(error) => return Err(error),
     }
     findings.doubt = match &all.doubt {
         Some(doubt) => Some(doubt.clone()),
         None => wrong_size(store, all).await?,
     };
-    Ok((findings, None))
+    Ok((findings, denied))
 }
 
 async fn newest_verified(

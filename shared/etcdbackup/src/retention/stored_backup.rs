@@ -31,6 +31,11 @@ impl StoredBackup {
         self.companions[3]
     }
 
+    /// Whether it has a manifest and a signature file, valid or not.
+    pub(super) fn has_signature(&self) -> bool {
+        self.has_manifest() && self.companions[0]
+    }
+
     /// Whether it has a verification record.
     pub fn has_record(&self) -> bool {
         self.companions[2]

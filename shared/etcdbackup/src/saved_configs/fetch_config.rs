@@ -70,7 +70,7 @@ fn author_of(
     signature: Option<&[u8]>,
     trusted: &TrustedCas,
 ) -> Author {
-    if trusted.is_empty() {
+    if !trusted.checks_cluster(&saved.name.cluster) {
         return Author::NotChecked;
     }
     let Some(signature) = signature else {

@@ -78,7 +78,7 @@ impl CheckedBackup {
         };
         let name = key.rsplit_once('/').map_or(key, |(_, name)| name);
         let author = match (&json, &signature) {
-            _ if trusted.is_empty() => Author::NotChecked,
+            _ if !trusted.checks_backup(name) => Author::NotChecked,
             (Some(json), Some(signature)) => {
                 match signed_manifest(name, json, signature, trusted) {
                     Ok((by, _)) => Author::Signed(by),
@@ -108,6 +108,11 @@ impl CheckedBackup {
     pub fn signed_manifest(&self) -> Option<&Manifest> {
         let is_signed = matches!(self.author, Author::Signed(_));
         self.manifest.as_ref().filter(|_| is_signed)
+    }
+
+    /// Whether an administrator signed it.
+    pub fn is_signed_by_admin(&self) -> bool {
+        matches!(&self.author, Author::Signed(by) if by.has(ADMIN))
     }
 
     /// The same for an object that is `size` bytes long. A signature for another size proves nothing
@@ -144,12 +149,9 @@ impl CheckedBackup {
     /// `received`. A thief who keeps the identity of a pod can sign backups for the time when its
     /// certificate was valid. Administrators sign copies of old backups.
     pub fn late_arrival(&self, received: Option<Timestamp>) -> Option<String> {
-        let Author::Signed(by) = &self.author else {
-            return None;
-        };
-        let name = ObjectName::parse(&self.manifest.as_ref()?.object)?;
+        let name = ObjectName::parse(&self.signed_manifest()?.object)?;
         let delay = received?.duration_since(name.taken_at);
-        (delay > LONGEST_UPLOAD && !by.has(ADMIN)).then(|| {
+        (delay > LONGEST_UPLOAD && !self.is_signed_by_admin()).then(|| {
             let delay = format_duration(delay.unsigned_abs().as_secs());
             format!("the store received it {delay} after the time in its name: it is a copy, or was signed later with a stolen identity")
         })

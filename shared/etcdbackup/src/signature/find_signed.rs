@@ -22,8 +22,9 @@ pub async fn find_signed<'a>(
     mut backups: Vec<&'a CatalogueEntry>,
     trusted: &TrustedCas,
 ) -> Result<Option<&'a CatalogueEntry>, StoreError> {
-    if trusted.is_empty() {
-        return Ok(backups.first().copied());
+    let first = backups.first().copied();
+    if first.is_none_or(|first| !trusted.checks_backup(&first.name)) {
+        return Ok(first);
     }
     let manifests = listing
         .iter()

@@ -5,11 +5,12 @@ use pem::{EncodeConfig, LineEnding, Pem, encode_config};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::pki_types::pem::PemObject;
 
-use super::verify::check_signer;
-use super::{CERTIFICATE, SIGNATURE, SignedDocument};
+use super::verify::{check_signer, verify};
+use super::{CERTIFICATE, SIGNATURE, SignedDocument, TrustedCas};
 use crate::clock;
 use crate::failure::{Exit, Failure};
-use talos_client::{TalosconfigSelection, read_context};
+use crate::shell::quote_word;
+use talos_client::{Context, TalosconfigSelection, read_context};
 
 const NEW_TALOSCONFIG: &str =
     "create a talosconfig that may sign it: `talosctl config new --roles os:admin new.talosconfig`";
@@ -18,6 +19,12 @@ const NEW_TALOSCONFIG: &str =
 pub struct Signer {
     certificate: Vec<u8>,
     key: Ed25519KeyPair,
+    /// The kind of document that it was loaded for.
+    document: SignedDocument,
+    /// Name of its context.
+    pub context: String,
+    /// The CAs of its talosconfig.
+    pub cas: TrustedCas,
 }
 
 impl Signer {
@@ -30,7 +37,7 @@ impl Signer {
         selection: &TalosconfigSelection,
     ) -> Result<Self, Failure> {
         let context = read_context(selection)?;
-        let Some(signer) = Self::new(&context.certificate, &context.key) else {
+        let Some(signer) = Self::new(document, &context) else {
             let what = format!("{}: there is no Ed25519 key to sign with", context.source());
             return Err(Failure::new(Exit::Config, what).hint(NEW_TALOSCONFIG));
         };
@@ -43,10 +50,39 @@ impl Signer {
         }
     }
 
-    fn new(certificate: &str, key: &str) -> Option<Self> {
-        let certificate = pem::parse(certificate).ok()?;
-        let key = PrivatePkcs8KeyDer::from_pem_slice(key.as_bytes()).ok()?;
+    /// Checks that `trusted` accepts this signer for `cluster`. Otherwise, it would replace valid signatures
+    /// with invalid ones. `context_flag` is the flag that selects a Talos context.
+    ///
+    /// # Errors
+    /// The signature would be rejected.
+    pub fn check_cluster(
+        &self,
+        cluster: &str,
+        trusted: &TrustedCas,
+        context_flag: &str,
+    ) -> Result<(), Failure> {
+        let (signature, place) = (self.sign(self.document, b""), (cluster, clock::now()));
+        let Err(error) = verify(self.document, b"", signature.as_bytes(), place, trusted) else {
+            return Ok(());
+        };
+        let has_context = self.cas.has_own(cluster) && self.cas.for_cluster(cluster).count() > 0;
+        let hint = if has_context && self.context != cluster {
+            let context = quote_word(cluster);
+            format!("specify `{context_flag} {context}`, or remove that context if it is outdated")
+        } else {
+            format!("use a talosconfig of cluster `{cluster}`")
+        };
+        let what = format!("cannot sign with Talos context `{}`: {error}", self.context);
+        Err(Failure::new(Exit::NotPermitted, what).hint(hint))
+    }
+
+    fn new(document: SignedDocument, context: &Context) -> Option<Self> {
+        let certificate = pem::parse(&context.certificate).ok()?;
+        let key = PrivatePkcs8KeyDer::from_pem_slice(context.key.as_bytes()).ok()?;
         Some(Self {
+            document,
+            context: context.name.clone(),
+            cas: TrustedCas::default().with_context(context),
             certificate: certificate.into_contents(),
             // Talos writes keys without the public half, which this function accepts.
             key: Ed25519KeyPair::from_pkcs8_maybe_unchecked(key.secret_pkcs8_der()).ok()?,

@@ -1,13 +1,16 @@
 //! The CAs that signatures are checked against.
 
+use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use error_text::describe;
 use x509_parser::pem::Pem;
 
+use crate::catalogue::ObjectName;
 use crate::failure::{Exit, Failure};
 use talos_client::{
-    Context, TalosconfigError, TalosconfigFault, TalosconfigSelection, read_context,
+    Context, TalosconfigError, TalosconfigFault, TalosconfigSelection, read_authorities,
+    read_context,
 };
 
 /// The CA of one cluster, or of all clusters without a CA of their own.
@@ -21,7 +24,11 @@ struct TrustedCa {
 
 /// All known CAs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct TrustedCas(Vec<TrustedCa>);
+pub struct TrustedCas {
+    cas: Vec<TrustedCa>,
+    /// Whether clusters without a CA of their own are not checked, because the current context is one of Omni.
+    skips_others: bool,
+}
 
 impl TrustedCas {
     /// Reads the CAs that were specified as `[CLUSTER=]FILE`, and those in the talosconfig. There may be no
@@ -31,75 +38,92 @@ impl TrustedCas {
     /// A file cannot be read, or contains no certificate. Otherwise, a damaged talosconfig would
     /// switch off the check of signatures.
     pub fn load(specified: &[String], selection: &TalosconfigSelection) -> Result<Self, Failure> {
-        let mut cas = specified
-            .iter()
-            .map(|one| read(one))
-            .collect::<Result<Vec<_>, _>>()?;
+        let cas = specified.iter().map(|one| read(one));
+        let mut trusted = Self {
+            cas: cas.collect::<Result<_, _>>()?,
+            ..Self::default()
+        };
         let is_named = selection.talosconfig.is_some() || selection.context.is_some();
         match read_context(selection) {
-            Ok(context) => add_contexts(&mut cas, &context),
+            Ok(context) => return Ok(trusted.with_context(&context)),
+            Err(error) if is_named => return Err(error.into()),
+            Err(TalosconfigError::Unusable {
+                fault: TalosconfigFault::Omni(_),
+                ..
+            }) => {
+                trusted.skips_others = specified.is_empty();
+                trusted.add_contexts(read_authorities(selection)?);
+            }
+            Err(TalosconfigError::Missing(_)) => {}
             // With the specified CAs, signatures are checked anyway.
-            Err(error) if !is_named && (has_no_ca(&error) || !specified.is_empty()) => {}
+            Err(_) if !specified.is_empty() => {}
             Err(error) => return Err(error.into()),
         }
-        Ok(Self(cas))
+        Ok(trusted)
+    }
+
+    /// Adds the CAs of a talosconfig. The names of context and cluster can differ, so the CA of the selected
+    /// context also counts for every cluster without one.
+    pub(super) fn with_context(mut self, selected: &Context) -> Self {
+        let mut authorities = selected.other_authorities.clone();
+        authorities.insert(selected.name.clone(), selected.authority.clone());
+        self.add_contexts(authorities);
+        self.cas.push(TrustedCa {
+            cluster: None,
+            certificates: certificates(selected.authority.as_bytes()),
+        });
+        self
+    }
+
+    /// Adds the CA of each context for the cluster with its name.
+    fn add_contexts(&mut self, authorities: BTreeMap<String, String>) {
+        let general = self.cas.iter().filter(|ca| ca.cluster.is_none());
+        let general: Vec<Vec<u8>> = general.flat_map(|ca| ca.certificates.clone()).collect();
+        for (name, authority) in authorities {
+            let mut own = certificates(authority.as_bytes());
+            own.extend_from_slice(&general);
+            self.cas.push(TrustedCa {
+                cluster: Some(name),
+                certificates: own,
+            });
+        }
     }
 
     /// Whether no CA is known, so that no signature can be checked.
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.cas.is_empty()
+    }
+
+    /// Whether the signatures of every cluster are checked.
+    pub fn checks_all(&self) -> bool {
+        !self.is_empty() && !self.skips_others
+    }
+
+    /// Whether the signatures of `cluster` are checked.
+    pub fn checks_cluster(&self, cluster: &str) -> bool {
+        self.checks_all() || self.has_own(cluster)
+    }
+
+    /// Whether the signature of the backup called `name` is checked. A name without a cluster does not avoid
+    /// the check.
+    pub(crate) fn checks_backup(&self, name: &str) -> bool {
+        ObjectName::parse(name).map_or(!self.is_empty(), |name| self.checks_cluster(&name.cluster))
+    }
+
+    /// Whether `cluster` has a context or a specified CA of its own.
+    pub(super) fn has_own(&self, cluster: &str) -> bool {
+        let mut cas = self.cas.iter();
+        cas.any(|ca| ca.cluster.as_deref() == Some(cluster))
     }
 
     /// The certificates for `cluster`: its own, or those without a cluster.
     pub(super) fn for_cluster(&self, cluster: &str) -> impl Iterator<Item = &[u8]> {
-        let own = |ca: &TrustedCa| ca.cluster.as_deref() == Some(cluster);
-        let has_own = self.0.iter().any(own);
-        let cas = self.0.iter().filter(move |ca| match &ca.cluster {
+        let has_own = self.has_own(cluster);
+        let cas = self.cas.iter().filter(move |ca| match &ca.cluster {
             Some(name) => name == cluster,
             None => !has_own,
         });
         cas.flat_map(|ca| ca.certificates.iter().map(Vec::as_slice))
-    }
-}
-
-/// Adds the CA of each context for the cluster with its name. The names can also differ, so the CA of the
-/// selected context counts for every cluster without one.
-fn add_contexts(cas: &mut Vec<TrustedCa>, selected: &Context) {
-    let general = cas.iter().filter(|ca| ca.cluster.is_none());
-    let general: Vec<Vec<u8>> = general.flat_map(|ca| ca.certificates.clone()).collect();
-    let current = certificates(selected.authority.as_bytes());
-    let others = selected.other_authorities.iter();
-    for (name, authority) in others.chain([(&selected.name, &selected.authority)]) {
-        let mut own = certificates(authority.as_bytes());
-        if is_renamed(&selected.name, name) {
-            own.extend_from_slice(&current);
-        }
-        own.extend_from_slice(&general);
-        cas.push(TrustedCa {
-            cluster: Some(name.clone()),
-            certificates: own,
-        });
-    }
-    cas.push(TrustedCa {
-        cluster: None,
-        certificates: current,
-    });
-}
-
-/// Whether the context is a newer one for the cluster `name`. `talosctl config merge` calls it `prod-1` if
-/// there already is a context `prod`.
-fn is_renamed(context: &str, name: &str) -> bool {
-    let rest = context.strip_prefix(name);
-    let number = rest.and_then(|rest| rest.strip_prefix('-'));
-    number.is_some_and(|number| number.parse::<u32>().is_ok())
-}
-
-/// Whether there is no talosconfig, or one of Omni, which has no certificates.
-fn has_no_ca(error: &TalosconfigError) -> bool {
-    match error {
-        TalosconfigError::Missing(_) => true,
-        TalosconfigError::Unusable { fault, .. } => matches!(fault, TalosconfigFault::Omni(_)),
-        _ => false,
     }
 }
 
@@ -127,6 +151,8 @@ fn read(specified: &str) -> Result<TrustedCa, Failure> {
 }
 
 fn certificates(pem: &[u8]) -> Vec<Vec<u8>> {
+    // Editors on Windows write a byte order mark.
+    let pem = pem.strip_prefix("\u{feff}".as_bytes()).unwrap_or(pem);
     let blocks = Pem::iter_from_buffer(pem).flatten();
     let certificates = blocks.filter(|block| block.label == super::CERTIFICATE);
     certificates.map(|block| block.contents).collect()
@@ -181,9 +207,9 @@ mod tests {
         assert_eq!(both, [b"prd", b"old"], "its CA was rotated");
         // The name of a context can differ from that in the backups.
         assert_eq!(for_prod(&[("admin", b"adm"), lab], &[]), [b"adm"]);
-        // The cluster was rebuilt, and its new context was merged. It needs its old backups.
-        let rebuilt = for_prod(&[("prod-1", b"new"), prod], &[]);
-        assert_eq!(rebuilt, [b"prd", b"new"]);
+        // `talosctl config merge` creates such names, but so do people with several clusters.
+        assert_eq!(for_prod(&[("prod-2", b"two"), prod], &[]), [b"prd"]);
+        assert_eq!(for_prod(&[("prod-2", b"two"), lab], &[]), [b"two"]);
         // The CA was rotated, and new backups are signed by the new one.
         let rotated = for_prod(&[prod, lab], &[format!("prod={old}")]);
         assert_eq!(rotated, [b"old", b"prd"]);
@@ -199,6 +225,15 @@ mod tests {
         assert_eq!(refused.exit, Exit::Config);
         // The same with TALOSCONFIG.
         let error = read_context(&selection).err().unwrap();
-        assert!(!has_no_ca(&error), "{error}");
+        assert!(
+            matches!(error, TalosconfigError::Unreadable { .. }),
+            "{error}"
+        );
+    }
+
+    #[test]
+    fn a_ca_file_can_start_with_a_byte_order_mark() {
+        let marked = format!("\u{feff}{}", pem(b"prd"));
+        assert_eq!(certificates(marked.as_bytes()), [b"prd"]);
     }
 }

@@ -10,7 +10,7 @@ use super::query::StatusQuery;
 use crate::catalogue::{self, CatalogueEntry, EntryKind};
 use crate::signature::{Author, CheckedBackup};
 use crate::verify::{
-    DrillRecord, StoredRecord, VerifyVerdict, is_drill_record, read_drill, read_proofs,
+    DrillRecord, StoredRecord, VerifyVerdict, is_drill_record, read_drill, read_proofs_and_error,
 };
 use backup_store::{ConnectError, Destination, Store, StoreError};
 
@@ -54,9 +54,10 @@ pub async fn inspect_destination(
     let newest = snapshots.iter().take(CHECKED);
     let proofs = newest.map(|(_, entry)| {
         let place = (entry.key.as_str(), Some(entry.size));
-        read_proofs(store.as_ref(), place, query.trusted)
+        read_proofs_and_error(store.as_ref(), place, query.trusted)
     });
-    let proofs = join_all(proofs).await;
+    let (proofs, errors): (Vec<_>, Vec<_>) = join_all(proofs).await.into_iter().unzip();
+    status.unread_proof = errors.iter().flatten().next().map(ToString::to_string);
     add_verifications(&mut status, store.as_ref(), &snapshots, proofs);
     // They are sorted by time.
     let newest = drills.iter().rev().take(CHECKED);

@@ -119,6 +119,7 @@ fn destination_problems(status: &DestinationStatus, now: Timestamp) -> Vec<Statu
     } else if status.snapshots > 0 && is_due(&status.drilled) {
         causes.push(ProblemCause::Undrilled(CHECKED_DAYS));
     }
+    causes.extend(status.unread_proof.as_ref().map(ProblemCause::unreadable));
     causes.extend(open_uploads(status));
     causes.extend(shrunk(status));
     if status.machine_configs == Some(0) {
@@ -140,7 +141,7 @@ fn backup_problems(status: &DestinationStatus) -> Vec<StatusProblem> {
         if last.verdict != VerifyVerdict::Good && !status.bad.contains(&url) {
             problems.push(StatusProblem::new(
                 url,
-                ProblemCause::Doubtful(last.verdict),
+                ProblemCause::Doubtful(last.verdict, last.depth.clone()),
             ));
         }
     }

@@ -98,6 +98,9 @@ pub struct DestinationStatus {
     /// Parts that cannot be read.
     #[serde(skip)]
     pub unseen: Vec<StatusProblem>,
+    /// Why a signature or verification record cannot be read. It may hide a bad backup.
+    #[serde(skip)]
+    pub unread_proof: Option<String>,
     /// Why nothing can be read.
     pub error: Option<String>,
 }

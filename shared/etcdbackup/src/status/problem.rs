@@ -76,9 +76,9 @@ pub enum ProblemCause {
     /// A backup is damaged.
     #[error("a backup failed its verification and does not count")]
     Damaged,
-    /// The last verification had another result than `good`.
+    /// The last verification had another result than `good`. Contains its depth.
     #[error("the result of its last verification is `{0}`")]
-    Doubtful(VerifyVerdict),
+    Doubtful(VerifyVerdict, String),
     /// The newest backup has no valid signature, for this reason.
     #[error("{0}")]
     Unsigned(String),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::copy_verifier::{CopyVerifiedBy, CopyVerifier};
+use super::copy_verifier::{CopyVerifiedBy, CopyVerifier, prove_snapshot};
 use super::object_upload::ObjectUpload;
 use crate::backup::{Cancel, without_manifest};
 use crate::catalogue::{
@@ -29,6 +29,8 @@ pub struct CopyOptions {
     pub existing: HashMap<String, CatalogueEntry>,
     /// Identities that decrypt backups without a manifest, to verify them. May be empty.
     pub identities: Identities,
+    /// CAs that signatures are checked against. May be empty.
+    pub trusted: TrustedCas,
     /// Only reports what would be copied.
     pub dry_run: bool,
 }
@@ -87,35 +89,64 @@ pub async fn copy(
     entry: &CatalogueEntry,
     cancel: Cancel,
 ) -> Result<CopyResult, Failure> {
-    let nobody = TrustedCas::default();
-    let backup = CheckedBackup::read(copying.from.as_ref(), &entry.key, &nobody).await?;
+    let backup = CheckedBackup::read(copying.from.as_ref(), &entry.key, &copying.trusted).await?;
     let (copied, key) = copy_content(copying, entry, &backup, cancel).await?;
     let mut is_missing = copied.step == CopyOutcome::Copied;
-    if copied.step == CopyOutcome::Exists && !copying.dry_run {
-        // An earlier run may have stopped before it copied the manifest and its signature.
-        let existing = CheckedBackup::read(copying.to.as_ref(), &key, &nobody).await?;
-        let is_unsigned = existing.signature.is_none() && backup.signature.is_some();
-        is_missing = existing.json.is_none() || (is_unsigned && existing.json == backup.json);
+    if copied.step == CopyOutcome::Exists {
+        let existing = CheckedBackup::read(copying.to.as_ref(), &key, &copying.trusted).await?;
+        is_missing = needs_manifest(&existing, &backup, &copied)?;
     }
-    if is_missing {
+    if is_missing && !copying.dry_run {
         let written = copy_manifest(copying, backup, &key).await;
         written.map_err(|error| without_manifest(&copied.url, error.into()))?;
     }
     Ok(copied)
 }
 
+/// Whether an `existing` copy needs the manifest and signature of its `original`. If they differ, only a
+/// valid signature decides, because either side may be forged or signed again.
+fn needs_manifest(
+    existing: &CheckedBackup,
+    original: &CheckedBackup,
+    copied: &CopyResult,
+) -> Result<bool, Failure> {
+    let files = [&existing.json, &existing.signature].into_iter();
+    let mut pairs = files.zip([&original.json, &original.signature]);
+    if pairs.all(|(one, other)| one.is_none() || other.is_none() || one == other) {
+        // An earlier run may have stopped before it copied both.
+        let is_unsigned = existing.signature.is_none() && original.signature.is_some();
+        return Ok(existing.json.is_none() || is_unsigned);
+    }
+    let manifests = existing.signed_manifest().zip(original.manifest.as_ref());
+    let is_valid = manifests.is_some_and(|(signed, original)| signed.stored == original.stored);
+    if is_valid || original.signed_manifest().is_some() {
+        return Ok(!is_valid);
+    }
+    let (url, source) = (&copied.url, &copied.source);
+    let what =
+        format!("`{url}` already exists, with another manifest or signature than `{source}`");
+    let hint = "specify the cluster's talosconfig or `--talos-ca`, so that the valid one is kept";
+    Err(Failure::new(Exit::Data, what).hint(hint))
+}
+
 /// Copies one backup, unless the target already has it, and signs its manifest again. The caller must
-/// have accepted the author of `backup`.
+/// have accepted the author of `backup`. With an identity, the backup is decrypted first.
 ///
 /// # Errors
-/// Those of [`copy`], or the new signature cannot be stored.
+/// Those of [`copy`], the backup does not contain the snapshot that its manifest names, or the new
+/// signature cannot be stored.
 pub async fn copy_and_sign(
     copying: &CopyOptions,
     entry: &CatalogueEntry,
     backup: &CheckedBackup,
     signer: &Signer,
-    cancel: Cancel,
+    mut cancel: Cancel,
 ) -> Result<CopyResult, Failure> {
+    if !copying.identities.files.is_empty() && !copying.dry_run {
+        let from = copying.from.as_ref();
+        let proven = prove_snapshot(from, (&entry.key, backup), &copying.identities);
+        cancel.unless_stopped(proven).await??;
+    }
     let (mut copied, key) = copy_content(copying, entry, backup, cancel).await?;
     let Some(manifest) = backup.signed_manifest().filter(|_| !copying.dry_run) else {
         return Ok(copied);
@@ -186,9 +217,7 @@ async fn compare(
                 body.read_to_end().await?
             }
         };
-        let (_, existing) = copying
-            .read_existing(existing, &TrustedCas::default())
-            .await?;
+        let (_, existing) = copying.read_existing(existing).await?;
         if content == existing {
             return Ok(());
         }
@@ -220,9 +249,8 @@ impl CopyOptions {
     pub(super) async fn read_existing(
         &self,
         existing: &CatalogueEntry,
-        trusted: &TrustedCas,
     ) -> Result<(CheckedBackup, SizeAndDigest), StoreError> {
-        let backup = CheckedBackup::read(self.to.as_ref(), &existing.key, trusted).await?;
+        let backup = CheckedBackup::read(self.to.as_ref(), &existing.key, &self.trusted).await?;
         let mut body = backup.open_unchecked(self.to.as_ref()).await?;
         Ok((backup, body.read_to_end().await?))
     }
@@ -343,6 +371,7 @@ mod tests {
             from,
             to,
             identities: Identities::default(),
+            trusted: TrustedCas::default(),
             dry_run: false,
         };
         let entry = entries.iter().find(|entry| entry.key == NAME).unwrap();

@@ -3,11 +3,14 @@
 use bytes::Bytes;
 use serde::Serialize;
 use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, spawn_blocking};
 
-use crate::backup::{CHUNKS, ChunkReader, SourceMessage, panicked, prove};
-use crate::failure::Failure;
+use crate::backup::{CHUNKS, ChunkReader, SourceMessage, panicked, prove, send_chunks};
+use crate::catalogue::SizeAndDigest;
+use crate::failure::{Exit, Failure};
+use crate::signature::CheckedBackup;
 use backup_encryption::Identities;
+use backup_store::Store;
 use etcd_snapshot::DigestVerified;
 
 /// How the content of a copy was verified.
@@ -35,9 +38,8 @@ impl CopyVerifier {
         let (chunks, from) = mpsc::channel(CHUNKS);
         let can_open = !backup_encryption::is_encrypted(first) || !identities.files.is_empty();
         let identities = identities.clone();
-        let proven = can_open.then(|| {
-            tokio::task::spawn_blocking(move || prove(ChunkReader::new(from), &name, &identities))
-        });
+        let proven = can_open
+            .then(|| spawn_blocking(move || prove(ChunkReader::new(from), &name, &identities)));
         Self { chunks, proven }
     }
 
@@ -58,4 +60,25 @@ impl CopyVerifier {
             Err(_) => Err(panicked()),
         }
     }
+}
+
+/// Decrypts and verifies the `backup` at `key`. Returns its snapshot, which is that of a signed manifest.
+pub(super) async fn prove_snapshot(
+    store: &dyn Store,
+    (key, backup): (&str, &CheckedBackup),
+    identities: &Identities,
+) -> Result<SizeAndDigest, Failure> {
+    let mut body = backup.open(store).await?;
+    let (chunks, from) = mpsc::channel(CHUNKS);
+    let (url, identities) = (store.url_of(key), identities.clone());
+    let proven = spawn_blocking(move || prove(ChunkReader::new(from), &url, &identities));
+    send_chunks(&mut body, chunks).await?;
+    let DigestVerified { bytes, sha256, .. } = proven.await.unwrap_or_else(|_| Err(panicked()))?;
+    let (snapshot, signed) = (SizeAndDigest { bytes, sha256 }, backup.signed_manifest());
+    if signed.is_some_and(|signed| signed.snapshot != snapshot) {
+        let url = store.url_of(key);
+        let what = format!("{url}: it contains another snapshot than its manifest names");
+        return Err(Failure::new(Exit::Data, what).hint("do not use this backup: it may be forged"));
+    }
+    Ok(snapshot)
 }

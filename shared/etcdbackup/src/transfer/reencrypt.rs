@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use super::copy::{CopyOptions, CopyOutcome, CopyResult, not_a_copy};
-use super::copy_verifier::CopyVerifiedBy;
+use super::copy_verifier::{CopyVerifiedBy, prove_snapshot};
 use crate::backup::{Cancel, ObjectSource, OriginalBackup, Publication, SourceFacts, publish};
 use crate::catalogue::{CatalogueEntry, Manifest, ObjectName};
 use crate::failure::{Exit, Failure};
-use crate::signature::{CheckedBackup, Signer, TrustedCas};
+use crate::signature::{CheckedBackup, Signer};
 use backup_encryption::{Compression, Recipients};
 use backup_store::{Destination, LockRequest, StoreOptions};
 
@@ -23,8 +23,6 @@ pub struct Reencryption {
     pub lock: Option<LockRequest>,
     /// Signs the new backups, which needs the role os:admin.
     pub signer: Arc<Signer>,
-    /// Finds out whether an earlier run has stored a new backup.
-    pub trusted: TrustedCas,
 }
 
 /// Decrypts a backup, verifies the snapshot, and stores it for other recipients, signed again.
@@ -63,11 +61,8 @@ pub async fn reencrypt(
         ));
     }
     if let Some(existing) = copying.existing.get(&name.to_string()) {
-        let compared = reencryption.compare(copying, existing, manifest);
-        if !cancel.unless_stopped(compared).await?? {
-            let difference = "its signed manifest names another snapshot or other recipients";
-            return Err(not_a_copy(copying, entry, existing, difference));
-        }
+        let compared = reencryption.compare(copying, existing, (entry, backup));
+        cancel.unless_stopped(compared).await??;
         copied.url = copying.to.url_of(&existing.key);
         copied.step = CopyOutcome::Exists;
         return Ok(copied);
@@ -90,20 +85,40 @@ pub async fn reencrypt(
 }
 
 impl Reencryption {
-    /// Whether an earlier run has stored the snapshot of `original` as `existing`.
+    /// Checks that an earlier run has stored the snapshot of `original` as `existing`. Only the signature of
+    /// an administrator proves that, because the header of a backup does not name its recipients.
     async fn compare(
         &self,
         copying: &CopyOptions,
         existing: &CatalogueEntry,
-        original: Option<&Manifest>,
-    ) -> Result<bool, Failure> {
-        let (new, content) = copying.read_existing(existing, &self.trusted).await?;
-        let Some((new, original)) = new.signed_manifest().zip(original) else {
-            return Ok(false);
+        (entry, original): (&CatalogueEntry, &CheckedBackup),
+    ) -> Result<(), Failure> {
+        let (new, content) = copying.read_existing(existing).await?;
+        let differs = |difference| Err(not_a_copy(copying, entry, existing, difference));
+        let signed = new.signed_manifest();
+        if signed.is_some_and(|signed| !signed.is_for(&self.recipients.fingerprints)) {
+            return differs("its signed manifest names other recipients");
+        }
+        let Some(signed) = signed.filter(|_| new.is_signed_by_admin()) else {
+            let url = copying.to.url_of(&existing.key);
+            let what = format!(
+                "`{url}` already exists, but is not signed by os:admin: a copy was interrupted, or somebody else stored it"
+            );
+            let hint = "delete this file and copy again, or specify another destination";
+            return Err(Failure::new(Exit::Data, what).hint(hint));
         };
-        Ok(new.snapshot == original.snapshot
-            && new.is_for(&self.recipients.fingerprints)
-            && new.stored == content)
+        if signed.stored != content {
+            return differs("it was replaced or damaged after it was signed");
+        }
+        let (from, source) = (copying.from.as_ref(), (entry.key.as_str(), original));
+        let snapshot = match original.signed_manifest() {
+            Some(manifest) => manifest.snapshot.clone(),
+            None => prove_snapshot(from, source, &copying.identities).await?,
+        };
+        match signed.snapshot == snapshot {
+            true => Ok(()),
+            false => differs("its signed manifest names another snapshot"),
+        }
     }
 
     fn publication(&self, name: ObjectName, manifest: Option<&Manifest>) -> Publication {

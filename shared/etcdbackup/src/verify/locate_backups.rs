@@ -8,7 +8,7 @@ use crate::catalogue::{self, CatalogueEntry, EntryKind, ObjectName};
 use crate::clock;
 use crate::failure::{Exit, Failure};
 use crate::signature::{TrustedCas, find_signed};
-use backup_store::{Store, StoreOptions};
+use backup_store::{Store, StoreError, StoreOptions};
 
 /// Which backups of a destination to find.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,19 +32,43 @@ pub struct LocatedBackups {
     pub unusable_newest: Option<Failure>,
     /// The whole destination.
     listing: Vec<CatalogueEntry>,
+    /// Why the destination cannot be listed.
+    denied: Option<String>,
 }
 
 impl LocatedBackups {
     /// When the oldest signed backup of the cluster was taken. Newer ones should be signed as well.
-    pub async fn signed_since(&self, trusted: &TrustedCas) -> Option<Timestamp> {
-        let newest = self.keys.first().filter(|_| !trusted.is_empty())?;
-        let newest = self.listing.iter().find(|entry| entry.key == *newest)?;
+    ///
+    /// # Errors
+    /// The store fails. If it only denies access, the time is unknown.
+    pub async fn signed_since(&self, trusted: &TrustedCas) -> Result<SignedSince, StoreError> {
+        let mut listing = self.listing.iter();
+        let newest = listing.find(|entry| Some(&entry.key) == self.keys.first());
+        let Some(newest) = newest.filter(|newest| trusted.checks_backup(&newest.name)) else {
+            return Ok(self
+                .denied
+                .clone()
+                .map_or(SignedSince::Never, SignedSince::Unknown));
+        };
         let mut backups = catalogue::backups_until(&self.listing, newest);
         backups.reverse();
-        let oldest = find_signed(self.store.as_ref(), &self.listing, backups, trusted).await;
-        // If the store fails, the verification fails as well.
-        ObjectName::parse(&oldest.ok()??.name).map(|name| name.taken_at)
+        let oldest = match find_signed(self.store.as_ref(), &self.listing, backups, trusted).await {
+            Err(error) if error.is_denied() => return Ok(SignedSince::Unknown(error.to_string())),
+            oldest => oldest?.and_then(|oldest| ObjectName::parse(&oldest.name)),
+        };
+        Ok(oldest.map_or(SignedSince::Never, |name| SignedSince::Time(name.taken_at)))
     }
+}
+
+/// Since when the backups of a cluster are signed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SignedSince {
+    /// No backup has a valid signature.
+    Never,
+    /// The time of the oldest signed backup.
+    Time(Timestamp),
+    /// Older backups cannot be read, for this reason.
+    Unknown(String),
 }
 
 /// Finds the backup with the URL `place`, or the `wanted` ones of the destination `place`.
@@ -65,6 +89,7 @@ pub async fn locate_backups(
         keys: key.into_iter().collect(),
         notes: Vec::new(),
         unusable_newest: None,
+        denied: listing.as_ref().err().map(ToString::to_string),
         listing: match listing {
             Err(error) if error.is_denied() && is_single => Vec::new(),
             listing => listing?,

@@ -14,7 +14,7 @@ mod stored_record;
 use std::fs::File;
 use std::time::Instant;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::SignedDuration;
 
 use crate::backup::{Cancel, OutputTarget, PullForm, SourceKind, cannot_open, panicked, pull};
 use crate::catalogue::{Manifest, ObjectName, SizeAndDigest};
@@ -29,13 +29,17 @@ use etcd_snapshot::{CheckedSnapshot, DigestStatus, check_snapshot};
 
 pub use drill_records::{DrillRecord, list_drills};
 pub(crate) use drill_records::{is_drill_record, read_drill};
-pub use locate_backups::{LocatedBackups, WantedBackups, locate_backups};
+pub use locate_backups::{LocatedBackups, SignedSince, WantedBackups, locate_backups};
 pub use recipients::Expected as ExpectedRecipients;
 pub use record::{
     FOLDER as RECORD_FOLDER, RecipientAudit, StoredRecord, Verification, VerifyVerdict,
     key_beside as record_key_beside,
 };
-pub use stored_record::{read_proofs, read_record, store_record};
+pub(crate) use stored_record::read_proofs_and_error;
+pub use stored_record::{keep_deeper_result, read_proofs, read_record, store_record};
+
+/// Start of the finding for a check of a drill that failed. The name of the check follows.
+const DRILL_FINDING: &str = "drill: ";
 
 /// What is verified.
 pub struct VerifySettings {
@@ -46,7 +50,7 @@ pub struct VerifySettings {
     /// CAs that signatures are checked against.
     pub trusted: TrustedCas,
     /// See [`LocatedBackups::signed_since`].
-    pub signed_since: Option<Timestamp>,
+    pub signed_since: SignedSince,
 }
 
 /// How thorough a verification is.
@@ -91,12 +95,16 @@ async fn verify_at(
 ) -> Result<Verification, Failure> {
     let begun = Instant::now();
     let mut found = Verification::begin(store.url_of(key), key);
-    let backup = CheckedBackup::read(store, key, &settings.trusted).await?;
+    let mut backup = CheckedBackup::read(store, key, &settings.trusted).await?;
     if let Some(fault) = &backup.fault {
         found.suspect(fault.clone());
     }
     let mut body = backup.open_unchecked(store).await?;
     let (measured, received) = (body.measured(), body.modified());
+    // The other depths compare all bytes.
+    if let (VerifyDepth::Header, Some(size)) = (&settings.depth, body.size()) {
+        backup = backup.of_size(size);
+    }
     let manifest = backup.manifest.as_ref();
     match (&settings.depth, manifest) {
         (VerifyDepth::Deep(deep), _) => {
@@ -119,7 +127,7 @@ async fn verify_at(
         }
     }
     judge_age(&backup.author, &mut found);
-    judge_author(&backup, settings.signed_since, &mut found);
+    judge_author(&backup, &settings.signed_since, &mut found);
     found.findings.extend(backup.late_arrival(received));
     if let Some(expected) = &settings.recipients {
         recipients::compare_recipients(&measured.head(), key, manifest, expected, &mut found);
@@ -130,17 +138,19 @@ async fn verify_at(
 
 /// A missing signature is suspicious only if older backups are signed, because talos-backup does not
 /// sign.
-fn judge_author(backup: &CheckedBackup, signed_since: Option<Timestamp>, found: &mut Verification) {
+fn judge_author(backup: &CheckedBackup, signed_since: &SignedSince, found: &mut Verification) {
     let taken_at = ObjectName::parse(&found.object).map(|name| name.taken_at);
-    let should_be_signed = signed_since.is_some_and(|since| taken_at.is_none_or(|at| at > since));
     match &backup.author {
         Author::Signed(by) => found.signed_by = Some(by.role()),
-        Author::Unproven(error @ SignatureError::Missing) if !should_be_signed => {
-            found.findings.push(error.to_string());
-        }
-        Author::Unproven(error @ SignatureError::Missing) => found.suspect(format!(
-            "{error}, but older ones are: somebody may have forged it"
-        )),
+        Author::Unproven(error @ SignatureError::Missing) => match signed_since {
+            SignedSince::Time(since) if taken_at.is_none_or(|at| at > *since) => found.suspect(
+                format!("{error}, but older ones are: somebody may have forged it"),
+            ),
+            SignedSince::Unknown(reason) => found.unproven(format!(
+                "{error}, and older ones cannot be checked: {reason}"
+            )),
+            _ => found.findings.push(error.to_string()),
+        },
         Author::Unproven(error) => found.suspect(error.to_string()),
         Author::NotChecked => {}
     }
@@ -212,7 +222,7 @@ async fn verify_deeply(
     {
         let report = drill::run_drill(&file, &checked, plan).await?;
         for failed in report.failures() {
-            let what = format!("drill: {}: {}", failed.name, failed.detail);
+            let what = format!("{DRILL_FINDING}{}: {}", failed.name, failed.detail);
             match failed.keys.is_empty() {
                 true => found.fail(what),
                 // The backup can be restored, but not with this API server or machine config.

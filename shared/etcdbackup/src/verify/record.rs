@@ -130,6 +130,9 @@ pub struct StoredRecord {
     pub verified_at: Option<Timestamp>,
     /// Time of the newest content.
     pub content_at: Option<Timestamp>,
+    /// Problems and remarks.
+    #[serde(default)]
+    pub findings: Vec<String>,
 }
 
 impl Verification {
@@ -147,7 +150,7 @@ impl Verification {
         }
     }
 
-    fn worsen(&mut self, verdict: VerifyVerdict, what: String) {
+    pub(super) fn worsen(&mut self, verdict: VerifyVerdict, what: String) {
         self.verdict = self.verdict.max(verdict);
         self.findings.push(what);
     }

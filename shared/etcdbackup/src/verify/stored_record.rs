@@ -1,8 +1,9 @@
 //! Stores the result of a verification next to the backup, and reads it.
 
-use super::Verification;
 use super::record::{StoredRecord, drill_name, key_beside};
+use super::{DRILL_FINDING, Verification, VerifyVerdict};
 use crate::catalogue::{MANIFEST_LIMIT, ObjectName, SizeAndDigest};
+use crate::drill::AssertionOutcome;
 use crate::signature::{
     Author, CheckedBackup, SIGNATURE_LIMIT, SignatureError, SignedBy, SignedDocument, Signer,
     TrustedCas, put_signed, signature_key, verify,
@@ -35,20 +36,73 @@ pub async fn store_record(
     Ok(())
 }
 
+/// Gives `found` the bad verdict of the stored record, unless it has repeated the checks of that record or is
+/// worse. Returns true then, and `found` must not replace the record.
+///
+/// # Errors
+/// The record or its signature cannot be read.
+pub async fn keep_deeper_result(
+    store: &dyn Store,
+    key: &str,
+    found: &mut Verification,
+    trusted: &TrustedCas,
+) -> Result<bool, StoreError> {
+    let earlier = read_record(store, (key, None), found.stored.as_ref(), trusted).await?;
+    let least = found.verdict.max(VerifyVerdict::Suspicious);
+    let Some(earlier) = earlier.filter(|one| one.verdict >= least && !repeats(found, one)) else {
+        return Ok(false);
+    };
+    let depth = earlier.depth;
+    let what = format!("an earlier result ({depth}) counts until all its checks are repeated:");
+    found.worsen(earlier.verdict, what);
+    found.findings.extend(earlier.findings);
+    Ok(true)
+}
+
+/// Whether `found` includes the checks that made `earlier` bad.
+fn repeats(found: &Verification, earlier: &StoredRecord) -> bool {
+    let depths = ["quick", "deep", "drill"];
+    let rank = |depth: &str| depths.iter().position(|one| *one == depth);
+    // With the wrong identity, a deep verification checks less than a quick one.
+    let has_read = found.stored.is_some() || found.verdict == VerifyVerdict::Failed;
+    // A drill without kube-apiserver leaves out checks.
+    let has_run = |name: &str| {
+        let mut checks = found.drill.iter().flat_map(|drill| &drill.assertions);
+        checks.any(|check| check.name == name && check.outcome != AssertionOutcome::Skipped)
+    };
+    let findings = earlier.findings.iter();
+    let mut failed = findings.filter_map(|one| one.strip_prefix(DRILL_FINDING)?.split_once(": "));
+    let is_as_deep = has_read && rank(found.depth) >= rank(&earlier.depth);
+    is_as_deep && failed.all(|(name, _)| has_run(name))
+}
+
 /// Reads who made the backup at `key`, and its last verification. Whatever cannot be read is missing.
 pub async fn read_proofs(
     store: &dyn Store,
-    (key, size): (&str, Option<u64>),
+    place: (&str, Option<u64>),
     trusted: &TrustedCas,
 ) -> (CheckedBackup, Option<StoredRecord>) {
-    let backup = CheckedBackup::read(store, key, trusted).await;
-    let mut backup = backup.unwrap_or_default();
+    read_proofs_and_error(store, place, trusted).await.0
+}
+
+/// The same, and why something cannot be read.
+pub(crate) async fn read_proofs_and_error(
+    store: &dyn Store,
+    (key, size): (&str, Option<u64>),
+    trusted: &TrustedCas,
+) -> ((CheckedBackup, Option<StoredRecord>), Option<StoreError>) {
+    let (mut backup, error) = match CheckedBackup::read(store, key, trusted).await {
+        Ok(backup) => (backup, None),
+        Err(error) => (CheckedBackup::default(), Some(error)),
+    };
     if let Some(size) = size {
         backup = backup.of_size(size);
     }
     let signed = backup.signed_manifest().map(|manifest| &manifest.stored);
-    let record = read_record(store, (key, size), signed, trusted).await;
-    (backup, record.ok().flatten())
+    match read_record(store, (key, size), signed, trusted).await {
+        Ok(record) => ((backup, record), error),
+        Err(error) => ((backup, None), Some(error)),
+    }
 }
 
 /// The last verification of the backup at `key`. It counts only for the content that was verified, so it
@@ -76,7 +130,8 @@ pub async fn read_record(
     let is_valid = match author {
         Author::Signed(_) => record.object == name,
         Author::Unproven(_) => false,
-        Author::NotChecked => true,
+        // The record may name a cluster that is not checked.
+        Author::NotChecked => !trusted.checks_backup(name),
     };
     Ok((is_same && is_valid).then_some(record))
 }
@@ -93,7 +148,7 @@ pub(super) async fn read_signed(
     let Ok(record) = serde_json::from_slice::<StoredRecord>(&json) else {
         return Ok(None);
     };
-    let author = if trusted.is_empty() {
+    let author = if !trusted.checks_backup(&record.object) {
         Author::NotChecked
     } else {
         let signature = read_small_object(store, &signature_key(place), SIGNATURE_LIMIT).await?;

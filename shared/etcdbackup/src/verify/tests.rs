@@ -104,7 +104,9 @@ fn settings(trusted: TrustedCas, signed_since: Option<&str>) -> VerifySettings {
             identities: Identities::default(),
         }),
         trusted,
-        signed_since: signed_since.map(|time| time.parse().unwrap()),
+        signed_since: signed_since.map_or(SignedSince::Never, |time| {
+            SignedSince::Time(time.parse().unwrap())
+        }),
     }
 }
 

@@ -146,6 +146,8 @@ fn age_keys_are_changed_as_written() {
     for _ in 0..2 {
         ok(&backed_up(&world, &["s3://backups/prod"], &[]));
     }
+    // After the first step, backups are encrypted for the new key.
+    ok(&world.shell("kubectl etcdbackup now --direct s3://backups/prod -R new-recipients.txt --cluster-name prod"));
     let blocks = blocks("docs/retention.md");
     let [copy, check, delete] = &blocks[..] else {
         panic!("{blocks:?}");

@@ -405,8 +405,7 @@ fn a_missing_ca_is_reported_once() {
 
 /// Copies the newest backup as an administrator, who signs the copy.
 fn copy_as_admin(world: &World, from: &str, more: &[&str]) -> std::process::Output {
-    let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
-    admin.write(&world.path("admin")).unwrap();
+    write_admin(world);
     let mut copy = world.command(e2e::programs().join("kubectl-etcdbackup"));
     copy.args(["copy", from, COPIES, "-i", "key.txt"])
         .args(["--talosconfig", "admin"])
@@ -546,4 +545,283 @@ fn an_update_loses_no_unsigned_backup() {
     }
     let talosconfig = world.path("talosconfig").display().to_string();
     assert_eq!(prune(&world, &talosconfig), before);
+}
+
+/// Writes the talosconfig `several`, with an administrator of `prod` and of another cluster, `lab`, and a
+/// context of Omni.
+fn write_several(world: &World, current: &str) {
+    let prod = world.talos.talosconfig(&["os:admin"]).unwrap();
+    let (mut lab, authority) = (prod.clone(), Authority::new().unwrap());
+    lab.context = "lab".to_owned();
+    lab.authority = authority.pem();
+    lab.identity = client(&authority, "os:admin", Validity::year());
+    let contexts =
+        [prod, lab].map(|one| one.render().split_once("contexts:\n").unwrap().1.to_owned());
+    let omni = "    omni: {endpoints: [omni.invalid], auth: {siderov1: {identity: a@b}}}\n";
+    let config = format!("context: {current}\ncontexts:\n{}{omni}", contexts.concat());
+    std::fs::write(world.path("several"), config).unwrap();
+}
+
+/// Runs a command of the kubectl plugin with a talosconfig, or without one if its name is empty.
+fn with_config(world: &World, config: &str, arguments: &str) -> std::process::Output {
+    world.shell(&format!(
+        "TALOSCONFIG={config} kubectl etcdbackup {arguments}"
+    ))
+}
+
+fn write_admin(world: &World) {
+    let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
+    admin.write(&world.path("admin")).unwrap();
+}
+
+fn everything(world: &World) -> Vec<(Vec<u8>, String)> {
+    let keys = world.s3.all_keys(BUCKET).into_iter();
+    keys.map(|key| (object(world, &key), key)).collect()
+}
+
+fn deny(world: &World, key: &str) {
+    let denied = Effect::Status(403, "AccessDenied".to_owned());
+    world
+        .s3
+        .inject(Fault::new(Operation::GetObject, denied).key(key));
+}
+
+/// Checks the exit code, and that stdout or stderr contains `words`, wherever its lines are broken.
+fn says(output: &std::process::Output, exit: i32, words: &str) {
+    let said = text(&output.stdout) + &text(&output.stderr);
+    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(output.status.code(), Some(exit), "{said}");
+    assert!(said.contains(words), "`{words}` is not in: {said}");
+}
+
+#[test]
+fn the_context_of_another_cluster_signs_nothing() {
+    let world = with_a_new_key();
+    write_several(&world, "lab");
+    let run = |arguments: &str| with_config(&world, "several", arguments);
+    ok(&run(&format!("verify {PLACE} --talos-context prod")));
+    ok(&world.shell("talosctl-snapshot-take -q -o db.snapshot"));
+    let before = everything(&world);
+    for copy in [
+        format!("copy {PLACE} {PLACE} -R recipients.txt --all"),
+        format!("copy {PLACE} {COPIES} -i key.txt -R new-recipients.txt"),
+        format!("now --direct {PLACE} -R recipients.txt --cluster-name prod"),
+    ] {
+        refused(&run(&copy), 77, "`--talos-context prod`");
+    }
+    let push = format!(
+        "TALOSCONFIG=several talosctl-snapshot-push -f db.snapshot {PLACE} -R recipients.txt --cluster-name prod"
+    );
+    refused(&world.shell(&push), 77, "`--context prod`");
+    says(
+        &run(&format!("verify {PLACE}")),
+        0,
+        "`--talos-context prod`",
+    );
+    assert!(everything(&world) == before);
+    ok(&world.shell(&format!("{push} --context prod")));
+}
+
+#[test]
+fn a_context_of_omni_does_not_switch_off_the_cas_of_other_contexts() {
+    let world = stored();
+    write_several(&world, "omni");
+    let pull = |place: &str| {
+        world.shell(&format!(
+            "TALOSCONFIG=several talosctl-snapshot-pull {place} -i key.txt > db"
+        ))
+    };
+    ok(&pull(PLACE));
+    (FORGERIES[0].1)(&world);
+    refused(&pull(PLACE), 65, "the backup is not signed");
+    ok(&world.shell("talosctl-snapshot-take -q | talosctl-snapshot-push -q s3://backups/omni -R recipients.txt --cluster-name omni"));
+    says(&pull("s3://backups/omni"), 0, "signatures are not checked");
+    let verified = with_config(&world, "several", "verify s3://backups/omni");
+    says(&verified, 0, "good: ");
+}
+
+#[test]
+fn without_the_ca_prune_warns_and_junk_displaces_no_signed_backup() {
+    let world = stored();
+    for number in 1..=2 {
+        let time = jiff::Timestamp::now() + jiff::SignedDuration::from_millis(number);
+        let key = format!("prod/prod-{time:.3}.snap.zst.age");
+        world.s3.put(BUCKET, &key, &[7; 1000]);
+    }
+    write_several(&world, "omni");
+    ok(&world
+        .shell("sed 's/^context: omni/context: lab/; s/^    prod:/    other:/' several > lab"));
+    let all = backups(&world);
+    let prune = format!("prune {PLACE} --keep-last 1 --min-keep 0 -o name");
+    for (config, warns) in [("", true), ("lab", true), ("several", false)] {
+        let output = with_config(&world, config, &prune);
+        ok(&output);
+        let deleted = text(&output.stdout);
+        assert_eq!(deleted.lines().count(), 2, "{config}: {deleted}");
+        assert!(!deleted.contains(&all[1]), "{config}: {deleted}");
+        let said = text(&output.stderr);
+        assert_eq!(said.contains("cannot check signatures"), warns, "{said}");
+    }
+}
+
+#[test]
+fn a_damaged_signed_backup_stops_prune_even_if_records_cannot_be_read() {
+    let world = stored();
+    ok(&with_config(
+        &world,
+        "talosconfig",
+        &format!("verify {PLACE} --all"),
+    ));
+    world.s3.put(BUCKET, &backups(&world)[1], &[7; 1000]);
+    deny(&world, ".verified/");
+    let prune = format!("prune {PLACE} --keep-last 1");
+    says(
+        &with_config(&world, "talosconfig", &prune),
+        1,
+        "no backup of cluster `prod` is deleted",
+    );
+}
+
+/// Otherwise a thief with an expired identity of the pod could have a forged backup signed.
+#[test]
+fn an_administrator_signs_a_late_backup_only_by_its_full_url() {
+    let world = with_a_new_key();
+    for key in backups(&world) {
+        let late = SystemTime::now() + 48 * HOUR;
+        world
+            .s3
+            .put_dated(BUCKET, &key, &object(&world, &key), late);
+    }
+    for recipients in RECIPIENTS {
+        let copied = copy_as_admin(&world, PLACE, &["-R", recipients, "--all"]);
+        refused(&copied, 65, "specify its full URL");
+        assert!(world.s3.keys(BUCKET, "new").is_empty());
+    }
+    let copied = world.shell(&format!(
+        "kubectl etcdbackup list {PLACE} -o name | xargs -I URL kubectl etcdbackup copy URL {COPIES} -R recipients.txt --talosconfig admin"
+    ));
+    says(&copied, 0, "after the time in its name");
+    assert_eq!(world.s3.keys(BUCKET, "new").len(), 2);
+}
+
+/// Stores junk at `key`, with a manifest of the pod that names the recipients of the other backups.
+fn store_junk_as_pod(world: &World, key: &str) {
+    let junk = [&b"age-encryption.org/v1\n"[..], &[7; 1000]].concat();
+    world.s3.put(BUCKET, key, &junk);
+    sign_as_pod(world, key);
+}
+
+#[test]
+fn an_administrator_signs_nothing_that_is_known_to_be_junk() {
+    let world = with_a_new_key();
+    store_junk_as_pod(&world, &backups(&world)[1]);
+    let decrypted = copy_as_admin(&world, PLACE, &["-R", "recipients.txt"]);
+    refused(&decrypted, 65, "prod/prod-");
+    let run = |arguments: String| with_config(&world, "admin", &arguments);
+    says(
+        &run(format!("verify {PLACE} --deep -i key.txt")),
+        65,
+        "failed: ",
+    );
+    let without_key = run(format!("copy {PLACE} {COPIES} -R recipients.txt"));
+    refused(&without_key, 65, "failed its last verification");
+    assert!(world.s3.keys(BUCKET, "new").is_empty());
+}
+
+#[test]
+fn an_existing_copy_counts_only_if_an_administrator_signed_it() {
+    let world = with_a_new_key();
+    let copy = |from: &str| copy_as_admin(&world, from, &["-R", RECIPIENTS[1], "--allow-unsigned"]);
+    ok(&copy(PLACE));
+    let newest = backups(&world).remove(1);
+    let manifest = manifest_of(&newest).replace("prod/", "new/");
+    let signature_key = format!("{manifest}.sig");
+    let pod = client(world.talos.authority(), "os:etcd:backup", Validity::year());
+    let by_pod = signature(&pod, MANIFEST, &object(&world, &manifest));
+    world.s3.put(BUCKET, &signature_key, &by_pod);
+    refused(&copy(PLACE), 65, "is not signed by os:admin");
+    // An interrupted copy has neither file.
+    world.s3.remove(BUCKET, &manifest);
+    world.s3.remove(BUCKET, &signature_key);
+    refused(&copy(PLACE), 65, "delete this file and copy again");
+    world.s3.remove(BUCKET, &newest.replace("prod/", "new/"));
+    ok(&copy(PLACE));
+    // Without a signature, the original is decrypted for the comparison.
+    (FORGERIES[0].1)(&world);
+    says(&copy(&format!("s3://backups/{newest}")), 0, "already there");
+}
+
+#[test]
+fn a_plain_copy_keeps_the_valid_signature() {
+    let world = stored();
+    let copy = |config: &str| with_config(&world, config, &format!("copy {PLACE} {COPIES}"));
+    ok(&copy(""));
+    let manifest = manifest_of(&backups(&world)[1]).replace("prod/", "new/");
+    let before = everything(&world);
+    for (key, junk) in [(format!("{manifest}.sig"), "junk"), (manifest, "")] {
+        world.s3.put(BUCKET, &key, junk.as_bytes());
+        refused(&copy(""), 65, "another manifest or signature");
+        ok(&copy("talosconfig"));
+        assert!(everything(&world) == before, "{key}");
+    }
+    ok(&copy_as_admin(&world, PLACE, &["-R", "recipients.txt"]));
+    let signed_again = everything(&world);
+    ok(&copy("talosconfig"));
+    assert!(everything(&world) == signed_again);
+}
+
+#[test]
+fn the_audit_of_recipients_notices_another_size_than_the_signed_one() {
+    let world = stored();
+    let newest = backups(&world).remove(1);
+    world
+        .s3
+        .put(BUCKET, &newest, &object(&world, &newest)[..1000]);
+    let audit = with_config(
+        &world,
+        "talosconfig",
+        &format!("verify {PLACE} -R recipients.txt"),
+    );
+    says(&audit, 1, "it has 1000 bytes, but the signed backup has");
+    assert!(!text(&audit.stdout).contains("signed by"));
+}
+
+#[test]
+fn a_file_that_cannot_be_read_does_not_make_a_backup_good() {
+    let world = stored();
+    write_admin(&world);
+    let run = |command: &str| with_config(&world, "admin", &format!("{command} {PLACE}"));
+    let [oldest, newest] = [0, 1].map(|index| manifest_of(&backups(&world)[index]));
+    deny(&world, &oldest);
+    says(&run("verify"), 0, "signed by: os:etcd:backup");
+    (FORGERIES[0].1)(&world);
+    says(&run("verify"), 1, "older ones cannot be checked");
+    world.s3.clear_faults();
+    // A store that fails is not asked for one backup after the other.
+    let failing = Fault::new(
+        Operation::GetObject,
+        Effect::Status(500, "InternalError".to_owned()),
+    );
+    world.s3.inject(failing.key(&oldest));
+    let verify = format!("AWS_MAX_ATTEMPTS=1 kubectl etcdbackup verify {PLACE}");
+    refused(&world.shell(&verify), 69, "InternalError");
+    world.s3.clear_faults();
+    deny(&world, &newest);
+    let status: Value = serde_json::from_slice(&run("status -o json").stdout).unwrap();
+    assert!(status["warnings"].to_string().contains(&newest), "{status}");
+}
+
+#[test]
+fn a_quick_verification_does_not_clear_a_deep_failure() {
+    let world = with_a_new_key();
+    write_admin(&world);
+    let verify = |more: &str| with_config(&world, "admin", &format!("verify {PLACE} {more}"));
+    says(&verify("--deep -i key.txt --max-size 0MiB"), 65, "failed: ");
+    let before = everything(&world);
+    for shallower in ["", "--no-record", "--deep -i new.txt"] {
+        says(&verify(shallower), 65, "an earlier result (deep) counts");
+        assert!(everything(&world) == before, "{shallower}");
+    }
+    ok(&verify("--deep -i key.txt"));
+    ok(&verify(""));
 }

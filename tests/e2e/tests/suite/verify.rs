@@ -119,6 +119,39 @@ fn a_real_backup_passes_deep_verification_and_a_drill() {
 }
 
 #[test]
+fn only_the_same_checks_clear_a_suspicious_drill() {
+    let world = World::with_etcd();
+    let place = "s3://backups/prod";
+    back_up(&world, place);
+    world.forget_ca();
+    let etcd = tool("etcd-3.5/etcd").display().to_string();
+    let deep = [place, "--deep", "-i", "key.txt"];
+    let drill = [place, "--drill", "-i", "key.txt", "--etcd", &etcd];
+    let (_, mut found) = verify(&world, &deep);
+    let (key, mut record) = (
+        world.s3.keys(BUCKET, "prod/.verified").remove(0),
+        found.remove(0),
+    );
+    record["depth"] = "drill".into();
+    record["verdict"] = "suspicious".into();
+    // Only a drill with kube-apiserver has the first of these checks.
+    for (finding, after_drill) in [("drill: secrets: wrong key", 1), ("drill: keys: lost", 0)] {
+        record["findings"] = vec![finding].into();
+        world.s3.put(BUCKET, &key, record.to_string().as_bytes());
+        let (exit, found) = verify(&world, &deep);
+        assert_eq!(exit, 1, "{found:?}");
+        assert!(found[0]["findings"].to_string().contains(finding));
+        let status = text(&world.ours("kubectl-etcdbackup", &["status", place]).stdout);
+        assert!(
+            status.contains("`suspicious`") && status.contains("--drill"),
+            "{status}"
+        );
+        assert!(!status.contains("--deep"), "{status}");
+        assert_eq!(verify(&world, &drill).0, after_drill, "{finding}");
+    }
+}
+
+#[test]
 fn a_verification_without_a_talosconfig_says_that_the_signature_was_not_checked() {
     let world = serving();
     back_up(&world, "s3://backups/prod");
