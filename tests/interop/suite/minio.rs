@@ -131,13 +131,13 @@ impl Minio {
         files(&self.folder.path().join("data/.minio.sys/multipart"))
     }
 
-    /// Stores a backup dated some hours ago.
-    fn push_aged(&self, hours: u64, more: &[&str]) {
+    /// Stores a backup dated some minutes ago, when the certificate that signs it was already valid.
+    fn push_aged(&self, minutes: u64, more: &[&str]) {
         let push = ["-f", "taken", SNAPSHOTS, "-R", "recipients.txt"];
         let mut command = ours(&self.world, "talosctl-snapshot-push");
         command
             .env("AWS_ENDPOINT_URL_S3", &self.endpoint)
-            .env("ETCDBACKUP_TEST_CLOCK", ago(hours))
+            .env("ETCDBACKUP_TEST_CLOCK", ago(minutes))
             .args(push)
             .args(more);
         ok(&command.output().unwrap());
@@ -154,12 +154,9 @@ impl Minio {
             "--delete",
             "--allow-no-keep-within",
         ];
-        // Most of these backups are older than the certificate that signed them, so do not check
-        // signatures.
         let mut prune = ours(&self.world, "kubectl-etcdbackup");
         prune.env("AWS_ENDPOINT_URL_S3", &self.endpoint);
-        let pruned = prune.args(arguments).env("TALOSCONFIG", "");
-        let pruned = pruned.output().unwrap();
+        let pruned = prune.args(arguments).output().unwrap();
         ok(&pruned);
         text(&pruned.stdout)
     }
@@ -177,8 +174,8 @@ impl Minio {
     }
 }
 
-fn ago(hours: u64) -> String {
-    let then = std::time::SystemTime::now() - Duration::from_secs(hours * 3600);
+fn ago(minutes: u64) -> String {
+    let then = std::time::SystemTime::now() - Duration::from_secs(minutes * 60);
     let seconds = then
         .duration_since(std::time::UNIX_EPOCH)
         .unwrap()
@@ -364,8 +361,8 @@ fn deleted_backups_are_not_listed_in_a_versioned_bucket() {
 fn prune_leaves_no_versions_and_no_delete_markers() {
     let minio = Minio::beside(taken());
     minio.keep_versions();
-    for hours in (0..6).rev() {
-        minio.push_aged(hours, &[]);
+    for minutes in (0..6).rev() {
+        minio.push_aged(minutes, &[]);
     }
     let verify = ["verify", SNAPSHOTS];
     ok(&minio.ours("kubectl-etcdbackup", &verify));
@@ -380,15 +377,15 @@ fn prune_leaves_no_versions_and_no_delete_markers() {
 #[test]
 fn locked_objects_are_reported_and_kept() {
     let minio = Minio::with_bucket(taken(), true);
-    for hours in (0..5).rev() {
+    for minutes in (0..5).rev() {
         let locked = ["--lock-for", "2d", "--lock-mode", "compliance"];
-        minio.push_aged(hours, if hours == 3 { &locked } else { &[] });
+        minio.push_aged(minutes, if minutes == 3 { &locked } else { &[] });
     }
     let table = minio.prune();
     assert_eq!(table.matches("locked until").count(), 1, "{table}");
     assert_eq!(minio.listed().len(), 3);
-    // Three backups and their manifests, two of which are signed.
-    assert_eq!(minio.versions(), (8, 0));
+    // Three backups and their signed manifests.
+    assert_eq!(minio.versions(), (9, 0));
     let plain = Minio::beside(taken());
     let push = [
         "-f",

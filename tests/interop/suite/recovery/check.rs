@@ -59,10 +59,22 @@ fn resources_of_a_waiting_node_are_decoded_correctly() {
         },
         "clusterName": "stubs", "addresses": ["fd00::4"], "sharedAddresses": ["10.5.0.100"],
         "clusterMembers": [
-            {"hostname": "stub-0", "addresses": ["10.5.0.2"], "machineType": "controlPlane"},
-            {"hostname": "stub-1", "addresses": ["10.5.0.3"], "machineType": "controlPlane"},
-            {"hostname": "stub-2", "addresses": ["fd00::4"], "machineType": "controlPlane"},
-            {"hostname": "stub-worker", "addresses": ["10.5.0.99"], "machineType": "worker"},
+            {
+                "nodeName": "stub-0", "hostname": "stub-0",
+                "addresses": ["10.5.0.2"], "machineType": "controlPlane",
+            },
+            {
+                "nodeName": "stub-1", "hostname": "stub-1",
+                "addresses": ["10.5.0.3"], "machineType": "controlPlane",
+            },
+            {
+                "nodeName": "stub-2", "hostname": "stub-2",
+                "addresses": ["fd00::4"], "machineType": "controlPlane",
+            },
+            {
+                "nodeName": "stub-worker", "hostname": "stub-worker",
+                "addresses": ["10.5.0.99"], "machineType": "worker",
+            },
         ],
         "storage": {
             "volumes": [
