@@ -175,7 +175,8 @@ impl RunningApiServer {
                 name: "customresourcedefinitions.apiextensions.k8s.io".to_owned(),
                 outcome: AssertionOutcome::Failed,
                 detail: format!("kube-apiserver never becomes ready: {reason}"),
-                keys: Vec::new(),
+                // Another version of the server may read them.
+                keys: vec!["/registry/apiextensions.k8s.io/customresourcedefinitions/".to_owned()],
             };
             let read = ReadObjects::start(&self.api).await;
             return Ok((read.map_err(|error| self.failed(error))?, vec![failed]));
