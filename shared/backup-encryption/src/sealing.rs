@@ -11,7 +11,8 @@ use zstd::stream::write::Encoder;
 use super::keys::Recipients;
 
 /// 8 MiB, because databases repeat themselves at such distances. RFC 8878 asks every decompressor to
-/// support this window, so `zstd -d` needs no flag.
+/// support this window, so `zstd -d` needs no flag. Long-distance matching would save another 0.5 %, and
+/// take 1.7 times as long.
 const WINDOW_LOG: u32 = 23;
 
 /// How a snapshot is compressed.
@@ -24,7 +25,7 @@ pub enum Compression {
         /// A level from 1 to 19.
         level: i32,
         /// Whether to find repetitions at distances of up to 8 MiB, which needs that much memory.
-        long_distance: bool,
+        large_window: bool,
     },
 }
 
@@ -36,7 +37,7 @@ impl Compression {
             Self::None => Self::None,
             Self::Zstd { level, .. } => Self::Zstd {
                 level,
-                long_distance: false,
+                large_window: false,
             },
         }
     }
@@ -46,7 +47,7 @@ impl Default for Compression {
     fn default() -> Self {
         Self::Zstd {
             level: 3,
-            long_distance: true,
+            large_window: true,
         }
     }
 }
@@ -67,7 +68,7 @@ impl FromStr for Compression {
             Some(("zstd", level)) => match level.parse() {
                 Ok(level @ 1..=19) => Ok(Self::Zstd {
                     level,
-                    long_distance: true,
+                    large_window: true,
                 }),
                 _ => Err(wrong()),
             },
@@ -106,16 +107,15 @@ impl<W: Write> BackupEncoder<W> {
         };
         let Compression::Zstd {
             level,
-            long_distance,
+            large_window,
         } = compression
         else {
             return Ok(Self(Either::Right(encrypted)));
         };
         let mut encoder = Encoder::new(encrypted, level)?;
         encoder.include_checksum(true)?;
-        if long_distance {
+        if large_window {
             encoder.window_log(WINDOW_LOG)?;
-            encoder.long_distance_matching(true)?;
         }
         Ok(Self(Either::Left(encoder)))
     }
