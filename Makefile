@@ -75,7 +75,8 @@ lint:
 # Measures speed, memory and size against a baseline, and writes docs/benchmarks.md. Takes about 15
 # minutes. Needs Go. TALOS_BACKUP=FILE also compares a backup with that program.
 bench:
-	$(release) --package bench --package talos-sim --package damage
+	cargo build --locked --release --package bench --package talos-sim --package damage
+	$(release)
 	$(target)/release/etcdbackup link --force --dir $(target)/release
 	tests/tools/fetch etcd-3.5 age
 	tests/interop/build etcd-3.5-latest

@@ -69,7 +69,7 @@ pub(crate) fn measure(size: Size, turns: usize) -> Inspect {
         opened
             .arg("open")
             .arg(&snapshot)
-            .args(["--", "echo", "ready"]);
+            .args(["--", "/bin/echo", "ready"]);
         open.take(&opened);
         eprintln!("inspect, turn {turn} of {turns}");
     }
