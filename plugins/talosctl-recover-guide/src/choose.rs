@@ -79,8 +79,8 @@ impl Guide<'_> {
     }
 
     async fn sources(&self) -> Result<Vec<String>, Failure> {
-        if !self.cli.sources.is_empty() {
-            return Ok(self.cli.sources.clone());
+        if let Some(sources) = self.sources.get() {
+            return Ok(sources.clone());
         }
         loop {
             let question = "Location of the backup (s3://BUCKET/PREFIX, file:///DIR or FILE)";

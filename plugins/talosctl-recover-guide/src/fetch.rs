@@ -30,7 +30,7 @@ impl Guide<'_> {
             }
         };
         let identities = Identities {
-            files: self.identity_files(object).await?,
+            files: self.identity_files(object.name().ends_with(".age")).await?,
             // The answers of the user come from stdin.
             ..self.cli.stored.keys.identities(true)
         };
@@ -113,16 +113,19 @@ impl Guide<'_> {
         Ok(is_used.then_some(input))
     }
 
-    async fn identity_files(&self, object: &Object) -> Result<Vec<String>, Failure> {
+    pub(crate) async fn identity_files(&self, is_encrypted: bool) -> Result<Vec<String>, Failure> {
         if let Some(files) = self.identity.get() {
             return Ok(files.clone());
         }
-        if !object.name().ends_with(".age") {
+        if !is_encrypted {
             return Ok(Vec::new());
         }
         let question = "The backup is encrypted. File with the age identity or ssh key";
-        let files = vec![self.questions.line(question, None).await?];
-        Ok(self.identity.get_or_init(|| files).clone())
+        let file = self.questions.line(question, None).await?;
+        if file.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.identity.get_or_init(|| vec![file]).clone())
     }
 }
 

@@ -88,6 +88,8 @@ pub(crate) struct Guide<'a> {
     pub(crate) context: &'a Context,
     pub(crate) talos: &'a Talos,
     pub(crate) questions: Questions,
+    /// Destinations or a file, from the command line or from an answer.
+    pub(crate) sources: OnceCell<Vec<String>>,
     /// Identity files from the command line or from an answer.
     pub(crate) identity: OnceCell<Vec<String>>,
     /// Which signers are accepted.
@@ -134,10 +136,14 @@ async fn run(cli: RecoverGuide, context: Context) -> Result<Exit, Failure> {
         context: &context,
         talos: &talos,
         questions,
+        sources: OnceCell::new(),
         identity: OnceCell::new(),
         trust,
         file: OnceCell::new(),
     };
+    if !cli.sources.is_empty() {
+        guide.sources.get_or_init(|| cli.sources.clone());
+    }
     let identities = &cli.stored.keys.identity;
     if !identities.is_empty() {
         guide.identity.get_or_init(|| identities.clone());
@@ -229,6 +235,7 @@ impl Guide<'_> {
         };
         if self.bootstrap(&mut input, &state, &members).await? {
             unrestored::forget(&self.talos.context);
+            self.say("When the cluster works, delete the saved databases and fetched snapshots:\nthey contain all its Secrets.\n");
             self.check_result(true).await
         } else {
             Ok(Exit::Done)
@@ -336,7 +343,10 @@ impl Guide<'_> {
             configs: state.configs.as_deref(),
             upgrade: None,
         };
-        let again = |more: &[&str]| self.context.called.with(more);
+        let again = |more: &[&str]| match assertion {
+            Assertion::Recovered => check_command("recovered", None).args(more.iter().copied()),
+            _ => self.context.called.with(more),
+        };
         show(&Report::new(assertion, &evidence, &again))
     }
 

@@ -117,9 +117,18 @@ impl Guide<'_> {
         file: Option<&SnapshotFacts>,
     ) -> Result<bool, Failure> {
         let mut backups = Vec::from_iter(file.cloned());
-        for source in self.cli.sources.iter().filter(|one| one.contains("://")) {
-            let (stored, trust) = (&self.cli.stored, &self.trust);
-            let finding = SnapshotInput::find(source, None, stored, trust, self.context);
+        if self.sources.get().is_none() {
+            let question = "Location of the backups, for a comparison (s3://BUCKET/PREFIX)";
+            let answer = self.questions.line(question, Some("none")).await?;
+            if answer.contains("://") {
+                self.sources.get_or_init(|| vec![answer]);
+            }
+        }
+        let sources = self.sources.get().into_iter().flatten();
+        for source in sources.filter(|one| one.contains("://")) {
+            let mut stored = self.cli.stored.clone();
+            stored.keys.identity = self.identity_files(true).await?;
+            let finding = SnapshotInput::find(source, None, &stored, &self.trust, self.context);
             match self
                 .unless_stopped(Box::pin(finding), "nothing was changed")
                 .await?

@@ -48,7 +48,7 @@ pub async fn survey_cluster(
 ) -> (Survey, Judgement) {
     let on_confirm = |judgement: &Judgement, left: Duration| {
         context.ui.note(&format!(
-            "verdict {}: checking again in {} s, because a node may be rebooting",
+            "verdict {}: checking again in {} s, because a node or its etcd may be restarting",
             judgement.verdict,
             left.as_secs()
         ));

@@ -19,6 +19,10 @@ const REPETITIONS: usize = 3;
 /// Pause before that. An election takes about a second.
 const SETTLING_TIME: Duration = Duration::from_secs(2);
 
+/// Time between two surveys if every node answers, so that none of them is rebooting. Talos restarts an etcd
+/// that has exited after 5 seconds.
+const SHORT_PAUSE: Duration = Duration::from_secs(10);
+
 /// Whether a verdict that leads to a wipe needs a second survey. A node that is rebooting during
 /// the first one is back by then.
 #[derive(Debug, Clone, Copy)]
@@ -41,6 +45,10 @@ pub enum Confirm<'a> {
 impl Confirm<'_> {
     /// When the next survey may start that confirms a survey from `started`. None: it needs none.
     fn next_survey(self, judged: &Judgement, started: Instant, pause: Duration) -> Option<Instant> {
+        let pause = match judged.conditions.contains(&Condition::Lost) {
+            true => pause,
+            false => pause.min(SHORT_PAUSE),
+        };
         match self {
             _ if !judged.verdict.needs_second_look() => None,
             Self::Skip => None,
@@ -172,6 +180,8 @@ mod tests {
             started: first,
         };
         assert_eq!(wait(Confirm::Always, &salvageable, 60), Some(60));
+        let all_answer = judged(&[Is::Stopped, Is::Waiting, Is::Waiting]);
+        assert_eq!(wait(Confirm::Always, &all_answer, 60), Some(10));
         assert_eq!(wait(Confirm::Always, &healthy, 60), None);
         assert_eq!(wait(Confirm::Skip, &salvageable, 60), None);
         assert_eq!(wait(since(&salvageable), &salvageable, 60), Some(40));

@@ -274,12 +274,11 @@ impl<'a> Cluster<'a> {
     }
 
     fn unread(&self) -> Vec<MemberProblem<'a>> {
-        let nodes = &self.survey.nodes;
-        let mut answering = self.survey.answering();
+        let answering = || self.survey.answering();
         let facts = [
-            unread_everywhere(nodes.iter().map(|node| node.members.unknown())),
-            unread_everywhere(nodes.iter().map(|node| node.alarms.unknown())),
-            answering.find_map(|node| node.services.unknown()),
+            unread_everywhere(answering().map(|node| node.members.unknown())),
+            unread_everywhere(answering().map(|node| node.alarms.unknown())),
+            answering().find_map(|node| node.services.unknown()),
         ];
         let unread = facts.into_iter().flatten();
         unread.map(MemberProblem::Unread).collect()

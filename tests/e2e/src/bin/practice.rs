@@ -39,7 +39,7 @@ fn main() -> ExitCode {
     println!(
         "\nSomething is wrong with cluster `prod`. Find out what it is, and repair it.\n\n  \
          export TALOSCONFIG={}\n\n\
-         The shell below has all settings. To open another one: sh {shell}\n\
+         The shell below has all settings, and must stay open. To open another one: sh {shell}\n\
          Start with `talosctl-recover-check`. The backups are in s3://backups/prod, and key.txt\n\
          decrypts them. `talos-sim help` lists what you can do to the machines.\n\n\
          The cluster has an etcd, but no Kubernetes: kubectl and the checks of Kubernetes cannot work.\n\

@@ -65,7 +65,8 @@ impl Exercise {
         }
         let mut nodes = 0..talos.nodes().len();
         let keys = nodes.find_map(|node| talos.hash_live_keys(node).ok());
-        (keys != Some(self.keys)).then(|| "etcd works, but has other data than before".to_owned())
+        let differs = "etcd works, but keys were lost, changed or added since the disaster";
+        (keys != Some(self.keys)).then(|| differs.to_owned())
     }
 
     /// Like [`Exercise::problem`], after the cluster had `limit` to recover.

@@ -224,7 +224,10 @@ fn a_backup_that_is_newer_than_the_last_database_is_restored_instead() {
     }
     world.talos.start_node(2).unwrap();
     let lost = crate::recover::nodes(&world, &[0, 1]);
-    let mut guide = guide(&world, &["--lost", &lost]);
+    // The check does not know where the backups are, so its next command has no destination.
+    let mut guide = Terminal::start(&world, "talosctl-recover-guide", &["--lost", &lost]);
+    guide.expect("Location of the backups").answer(STORE);
+    guide.expect("age identity").answer("key.txt");
     guide.expect("Restore this database").answer("");
     take_the_newest(&mut guide);
     guide.expect("type the name of the cluster").answer("prod");

@@ -63,8 +63,9 @@ pub(super) fn census(evidence: &Evidence<'_>) -> Vec<Finding> {
             .hint("specify only control plane nodes with `--nodes`")
     });
     let complete = match survey.gaps.first() {
-        Some(gap) => Finding::warn(format!("{count}, but there may be more: {gap}"))
-            .hint("specify all control plane nodes with `--nodes`, or pass a snapshot file, which lists all members"),
+        Some(gap) => Finding::warn(format!("{count}, but there may be more: {gap}")).hint(
+            "specify a snapshot file or a destination, because each backup lists all members",
+        ),
         None => Finding::ok(count),
     };
     workers.chain([complete]).collect()
