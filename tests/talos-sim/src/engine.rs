@@ -3,7 +3,6 @@
 //! is left if the whole process is killed.
 
 use std::net::TcpListener;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
@@ -221,7 +220,7 @@ async fn all_begun(
             tokio::time::sleep(POLL).await;
         }
     }
-    while cluster.vip_owner().is_some() && !cluster.shared.vip_is_open.load(Ordering::SeqCst) {
+    while !cluster.vip_has_settled() {
         tokio::time::sleep(POLL).await;
     }
     Ok(())

@@ -3,8 +3,8 @@
 //! connections.
 
 use std::net::Ipv4Addr;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::io::copy_bidirectional;
@@ -25,8 +25,8 @@ pub(crate) struct SharedAddresses {
     pub(crate) load_balancer: Ipv4Addr,
     /// Name of the node that has the VIP. It keeps the VIP as long as its etcd is healthy.
     owner: Mutex<Option<String>>,
-    /// Whether the VIP accepts connections.
-    pub(crate) vip_is_open: AtomicBool,
+    /// Where connections to the VIP go. It follows a moment after the owner changes.
+    forwards_to: Mutex<Option<Ipv4Addr>>,
     /// Number of connections through the load balancer, which uses the nodes in turn.
     balanced: AtomicUsize,
 }
@@ -37,9 +37,15 @@ impl SharedAddresses {
             vip,
             load_balancer,
             owner: Mutex::default(),
-            vip_is_open: AtomicBool::default(),
+            forwards_to: Mutex::default(),
             balanced: AtomicUsize::default(),
         }
+    }
+
+    fn forwards_to(&self) -> MutexGuard<'_, Option<Ipv4Addr>> {
+        self.forwards_to
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -62,6 +68,12 @@ impl Cluster {
         let now = kept.or(first);
         *owner = now.map(|node| node.name.clone());
         now
+    }
+
+    /// Whether the VIP leads to its owner, or refuses connections because it has none.
+    pub(crate) fn vip_has_settled(&self) -> bool {
+        let owner = self.vip_owner().map(|node| node.address());
+        owner == *self.shared.forwards_to()
     }
 
     /// The node to which the load balancer sends the next connection.
@@ -99,7 +111,7 @@ pub(crate) async fn serve_vip(cluster: Arc<Cluster>) {
             tokio::time::sleep(POLL).await;
             continue;
         };
-        shared.vip_is_open.store(true, Ordering::SeqCst);
+        *shared.forwards_to() = Some(owner.address());
         let moved = async {
             while cluster
                 .vip_owner()
@@ -112,7 +124,8 @@ pub(crate) async fn serve_vip(cluster: Arc<Cluster>) {
             () = forward(&listener, || Some(owner.address())) => {}
             () = moved => {}
         }
-        shared.vip_is_open.store(false, Ordering::SeqCst);
+        drop(listener);
+        *shared.forwards_to() = None;
     }
 }
 

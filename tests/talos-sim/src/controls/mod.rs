@@ -307,6 +307,14 @@ impl Simulator {
         )
     }
 
+    /// Waits until the VIP has moved to a node with a healthy etcd, or is gone because there is none.
+    ///
+    /// # Errors
+    /// After two minutes.
+    pub fn await_vip(&self) -> Result<(), Error> {
+        self.until("the VIP to move", || self.cluster.vip_has_settled())
+    }
+
     fn until(&self, wanted: &str, holds: impl Fn() -> bool) -> Result<(), Error> {
         let until = Instant::now() + PATIENCE;
         while !holds() {

@@ -44,15 +44,19 @@ async fn answering(simulator: &Simulator, host: &str) -> Option<String> {
 async fn the_vip_moves_to_another_node_and_disappears_without_a_quorum() {
     let simulator = Simulator::builder().start().unwrap();
     let vip = simulator.vip();
-    assert_eq!(answering(&simulator, &vip).await.unwrap(), "cp-1");
+    // The node that was healthy first has it.
+    let names = ["cp-1", "cp-2", "cp-3"];
+    let first = answering(&simulator, &vip).await.unwrap();
+    let owner = names.iter().position(|name| *name == first).unwrap();
+    let next = names[usize::from(owner == 0)];
     let channel = connect(&simulator, &vip).await.unwrap();
     for (id, count) in [("current", 2), ("routed", 1)] {
         let kind = "NodeAddresses.net.talos.dev";
         let addresses: NodeAddressSpec = get(channel.clone(), kind, id).await.unwrap();
         assert_eq!(addresses.addresses.len(), count, "{id}");
     }
-    simulator.stop_node(0).unwrap();
-    while answering(&simulator, &vip).await.as_deref() != Some("cp-2") {
+    simulator.stop_node(owner).unwrap();
+    while answering(&simulator, &vip).await.as_deref() != Some(next) {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     for node in 0..3 {
@@ -60,7 +64,7 @@ async fn the_vip_moves_to_another_node_and_disappears_without_a_quorum() {
     }
     let connects = || std::net::TcpStream::connect((vip.as_str(), talos_sim::APID_PORT)).is_ok();
     wait(|| !connects()).await;
-    simulator.start_node(0).unwrap();
+    simulator.start_node(owner).unwrap();
     assert_eq!(answering(&simulator, &vip).await, None);
 }
 
