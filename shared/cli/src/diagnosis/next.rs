@@ -78,6 +78,9 @@ pub(super) fn after_checks(
         Assertion::Nodes | Assertion::Preparing if holds.is_none() => {
             after_unknown(evidence, again)
         }
+        Assertion::Recovered if evidence.survey.nodes.iter().all(is_silent) => {
+            reach_nodes(evidence, again)
+        }
         _ if holds != Some(true) => follow_hints(again),
         Assertion::Snapshot => Advice::new(
             "check whether the cluster needs a restore at all",
@@ -127,10 +130,7 @@ fn after_unknown(evidence: &Evidence<'_>, again: Again<'_>) -> Advice {
             [evidence.guide()],
         );
     }
-    if nodes
-        .iter()
-        .all(|node| why(node) == Some(UnknownCause::Silent))
-    {
+    if nodes.iter().all(is_silent) {
         return reach_nodes(evidence, again);
     }
     let conditions = nodes.iter().zip(&evidence.judgement.conditions);
@@ -146,6 +146,11 @@ fn after_unknown(evidence: &Evidence<'_>, again: Again<'_>) -> Advice {
         "bring back the nodes that do not answer, then check again. Only if these nodes are gone for good, or never were control plane nodes, run",
         [again(&silent)],
     )
+}
+
+fn is_silent(node: &NodeSurvey) -> bool {
+    let unknown = node.reached.unknown();
+    unknown.is_some_and(|unknown| unknown.why == UnknownCause::Silent)
 }
 
 /// Nothing is known about the nodes, so none of them is lost. An endpoint can be a virtual address

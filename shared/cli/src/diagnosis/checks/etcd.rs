@@ -35,10 +35,7 @@ pub(super) fn quorum(evidence: &Evidence<'_>) -> Vec<Finding> {
     let votes = |one: &&Condition| **one == Condition::Voting;
     let voting = conditions.iter().filter(votes).count();
     if voting == 0 {
-        let check = [Command::new("talosctl-recover-check")];
-        return vec![
-            Finding::fail("etcd has no leader, and so no quorum").advise("find out why", check),
-        ];
+        return without_leader(evidence).into_iter().collect();
     }
     if evidence.judgement.verdict == Verdict::New {
         return vec![Finding::fail(evidence.judgement.reasons.join("; ")).advise(
@@ -54,4 +51,18 @@ pub(super) fn quorum(evidence: &Evidence<'_>) -> Vec<Finding> {
         ))];
     }
     repairs
+}
+
+/// Nodes whose etcd is unknown may still have a quorum. `reachable` and `etcd` report them.
+fn without_leader(evidence: &Evidence<'_>) -> Option<Finding> {
+    let is_unknown = |one: &Condition| matches!(one, Condition::Unknown(_));
+    let what = if !evidence.judgement.conditions.iter().any(is_unknown) {
+        "etcd has no leader, and so no quorum"
+    } else if evidence.pairs().all(|(_, one)| is_unknown(one)) {
+        return None;
+    } else {
+        "etcd has no leader on the nodes that answer"
+    };
+    let check = [Command::new("talosctl-recover-check")];
+    Some(Finding::fail(what).advise("find out why", check))
 }

@@ -74,6 +74,25 @@ fn a_silent_node_is_reported_once() {
 }
 
 #[test]
+fn no_check_fails_if_no_node_answers() {
+    for is in [Is::Silent, Is::Denied] {
+        for checks in [UNRECOVERABLE, NODES, PREPARING, RECOVERED] {
+            let findings = found(checks, &complete(&[is; 3]));
+            let fails = |one: &Finding| one.severity == Severity::Fail;
+            assert!(!findings.iter().any(fails), "{:?}", not_ok(&findings));
+            assert_ne!(crate::diagnosis::finding::exit_of(&findings), Exit::Done);
+        }
+    }
+}
+
+#[test]
+fn silent_nodes_may_have_a_quorum() {
+    let findings = found(RECOVERED, &complete(&[Is::Waiting, Is::Silent, Is::Silent]));
+    let quorum = findings.iter().find(|one| one.check == "quorum").unwrap();
+    assert_eq!(quorum.what, "etcd has no leader on the nodes that answer");
+}
+
+#[test]
 fn a_lost_node_that_answers_is_a_contradiction() {
     let mut survey = complete(&[Is::Waiting, Is::Waiting]);
     survey.nodes[1].lost = true;

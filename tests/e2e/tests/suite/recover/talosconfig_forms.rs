@@ -83,6 +83,10 @@ fn assert_verdict(world: &World, target: &str, cell: Cell<'_>) {
         assert!(!shown.contains("--lost"), "{cell:?}: {shown}");
         let next = report["next"].to_string();
         assert!(next.contains(target), "{cell:?}: {next}");
+        let (found, report) = checked(world, &[&["recovered"], &flags[..]].concat());
+        assert_eq!(found, 69, "{cell:?}: {report}");
+        let next = report["next"].to_string();
+        assert!(next.contains("`--endpoints`"), "{cell:?}: {next}");
     }
 }
 
@@ -98,14 +102,23 @@ fn no_form_of_a_talosconfig_changes_the_verdict_or_allows_a_harmful_wipe() {
 
 fn one_and_two_nodes_are_dead(world: &World) {
     let [a, b, c, old] = [0, 1, 2, 3].map(|node| world.talos.address(node));
+    // A health check that fails during the election would take the VIP away until the next one.
+    for node in [0, 1] {
+        world.talos.await_healthy(node).unwrap();
+        world.talos.pause_health_checks(node, true);
+    }
     world.talos.stop_node(2).unwrap();
     retry_etcdctl(world, "endpoint health");
+    world.talos.await_vip().unwrap();
     let through_a = format!("-e {a}");
     let cells = [
         ("vip", "", 1, "degraded"),
         ("names", through_a.as_str(), 1, "degraded"),
     ];
     assert_verdicts(world, &a, &cells);
+    for node in [0, 1] {
+        world.talos.pause_health_checks(node, false);
+    }
     world.talos.stop_node(1).unwrap();
     let lost = format!("--lost {b},{c},{old}");
     let cells = [
@@ -125,6 +138,7 @@ fn the_time_is_missing_after_a_power_cut(world: &World) {
     for node in [0, 1] {
         world.talos.start_node(node).unwrap();
     }
+    world.talos.await_vip().unwrap();
     let lost = format!("--lost {c},{old}");
     let vip_is_lost = format!("{lost},{}", world.talos.vip());
     let through_a = format!("-e {a}");
@@ -166,6 +180,7 @@ fn all_nodes_are_wiped(world: &World) {
     let [a, old] = [0, 3].map(|node| world.talos.address(node));
     world.talos.wipe(2).unwrap();
     await_preparing(world, [2]);
+    world.talos.await_vip().unwrap();
     let lost = format!("--lost {old}");
     let cells = [
         ("vip-and-addresses", lost.as_str(), 0, "awaiting-bootstrap"),
