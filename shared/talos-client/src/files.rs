@@ -53,6 +53,9 @@ pub struct DiskUsage {
 pub struct Mount {
     /// Mount point.
     pub at: String,
+    /// Source of the filesystem, such as `/dev/sda4`. A bind mount has that of its directory.
+    #[serde(skip)]
+    pub device: String,
     /// Size in bytes.
     pub bytes: u64,
     /// Free bytes.
@@ -178,6 +181,8 @@ impl Node<'_> {
             .call_with_timeout("DiskUsage", WALK, async |mut route: Route| {
                 let request = DiskUsageRequest {
                     paths: vec![path.to_owned()],
+                    // Otherwise Talos sends a message for each directory below it.
+                    recursion_depth: 1,
                     ..DiskUsageRequest::default()
                 };
                 let usage = route.machine.disk_usage(request).await?;
@@ -216,6 +221,7 @@ impl Node<'_> {
         Ok(stats
             .map(|stat| Mount {
                 at: stat.mounted_on,
+                device: stat.filesystem,
                 bytes: stat.size,
                 available: stat.available,
             })

@@ -323,7 +323,7 @@ impl Builder {
             cut_off: false.into(),
             script: Mutex::new(script),
             etcd: std::sync::OnceLock::new(),
-            disk: Disk::new(root, own, self.ephemeral),
+            disk: Disk::new(root, own, self.ephemeral, self.version),
             machine: Mutex::new(Machine::new()),
             events: EventLog::new(),
             orders,

@@ -1,12 +1,15 @@
 //! The disk of a machine: a directory that represents `/`. `/var` is the partition EPHEMERAL, and
-//! `/var/lib/etcd` can be a separate partition.
+//! `/var/lib/etcd` can be a separate partition, as can user volumes in `/var/mnt`.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 use crate::sample;
+use crate::version::TalosVersion;
 
 /// Data directory of etcd.
 pub(crate) const DATA: &str = "/var/lib/etcd";
@@ -17,13 +20,38 @@ pub(crate) const KUBECONFIG: &str = "/run/kubeconfig";
 /// Log of etcd: a link to that of the process.
 pub(crate) const ETCD_LOG: &str = "/run/etcd.log";
 /// Directories that Talos creates on EPHEMERAL.
-const FURNITURE: [&str; 5] = [
+const FURNITURE: [&str; 6] = [
     "/var/lib/containerd",
     "/var/lib/cni",
     "/var/lib/kubelet",
     "/var/log/audit",
     "/var/log/containers",
+    "/var/log/pods",
 ];
+/// Directories whose changes Talos stores in `/var/system/overlays`. Since 1.14, only the first one.
+const OVERLAYS: [&str; 4] = [
+    "/opt",
+    "/etc/cni",
+    "/etc/kubernetes",
+    "/usr/libexec/kubernetes",
+];
+/// Files that Talos and the network plugin write to the overlays.
+const OVERLAY_FILES: [&str; 5] = [
+    "/opt/cni/bin/cilium-cni",
+    "/etc/cni/net.d/05-cilium.conflist",
+    "/etc/kubernetes/kubelet.yaml",
+    "/etc/kubernetes/manifests/talos-kube-apiserver.yaml",
+    "/etc/kubernetes/pki/ca.crt",
+];
+
+/// The type of a user volume, which Talos mounts in `/var/mnt`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UserVolume {
+    /// A partition of its own, which survives a wipe of EPHEMERAL.
+    Partition,
+    /// A directory on EPHEMERAL that is mounted onto itself.
+    Directory,
+}
 
 /// Age in seconds that the etcd data of a new simulator has for clients: 30 days.
 const FIRST_DATA_AGE: i64 = 30 * 24 * 60 * 60;
@@ -46,15 +74,29 @@ pub(crate) struct Disk {
     pub(crate) size: u64,
     /// Seconds by which the etcd data looks older than it is.
     data_age: AtomicI64,
+    overlays: &'static [&'static str],
+    /// User volumes by their mount point.
+    user_volumes: Mutex<BTreeMap<String, UserVolume>>,
 }
 
 impl Disk {
-    pub(crate) fn new(root: PathBuf, has_etcd_partition: bool, size: u64) -> Self {
+    pub(crate) fn new(
+        root: PathBuf,
+        has_etcd_partition: bool,
+        size: u64,
+        version: TalosVersion,
+    ) -> Self {
         Self {
             root,
             has_etcd_partition,
             size,
             data_age: AtomicI64::new(FIRST_DATA_AGE),
+            overlays: if version.at_least(1, 14) {
+                &OVERLAYS[..1]
+            } else {
+                &OVERLAYS
+            },
+            user_volumes: Mutex::default(),
         }
     }
 
@@ -70,6 +112,23 @@ impl Disk {
 
     /// Converts a path on the machine to a local path. `..` is ignored.
     pub(crate) fn path(&self, path: &str) -> PathBuf {
+        let is_in = |directory: &str| Path::new(path).starts_with(directory);
+        if let Some(overlay) = self.overlays.iter().find(|overlay| is_in(overlay)) {
+            let changes = overlay_directory(overlay, "diff");
+            return self.unmounted_path(&path.replacen(overlay, &changes, 1));
+        }
+
+        let is_on_partition = self
+            .user_volumes()
+            .iter()
+            .any(|(at, volume)| *volume == UserVolume::Partition && is_in(at));
+        if is_on_partition {
+            return self.unmounted_path(&format!("/partitions/{path}"));
+        }
+        self.unmounted_path(path)
+    }
+
+    fn unmounted_path(&self, path: &str) -> PathBuf {
         let names = Path::new(path)
             .components()
             .filter(|part| matches!(part, Component::Normal(_)));
@@ -96,6 +155,36 @@ impl Disk {
         }
         if for_etcd {
             fs::create_dir_all(self.data())?;
+        }
+
+        for overlay in self.overlays {
+            fs::create_dir_all(self.path(overlay))?;
+            fs::create_dir_all(self.path(&overlay_directory(overlay, "workdir/work")))?;
+        }
+        for file in OVERLAY_FILES.map(|file| self.path(file)) {
+            fs::create_dir_all(file.parent().unwrap_or(&self.root))?;
+            fs::write(file, "recreated")?;
+        }
+        self.create_mount_points()
+    }
+
+    pub(crate) fn mount(&self, name: &str, volume: UserVolume) -> io::Result<()> {
+        self.user_volumes
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(format!("/var/mnt/{name}"), volume);
+        self.create_mount_points()
+    }
+
+    pub(crate) fn user_volumes(&self) -> BTreeMap<String, UserVolume> {
+        let volumes = self.user_volumes.lock();
+        volumes.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn create_mount_points(&self) -> io::Result<()> {
+        for at in self.user_volumes().keys() {
+            fs::create_dir_all(self.unmounted_path(at))?;
+            fs::create_dir_all(self.path(at))?;
         }
         Ok(())
     }
@@ -166,6 +255,11 @@ impl Disk {
     }
 }
 
+fn overlay_directory(overlay: &str, suffix: &str) -> String {
+    let name = overlay.trim_start_matches('/').replace('/', "-");
+    format!("/var/system/overlays/{name}-{suffix}")
+}
+
 fn used(path: &Path) -> u64 {
     let Ok(metadata) = fs::symlink_metadata(path) else {
         return 0;
@@ -192,7 +286,12 @@ mod tests {
     fn wiping_ephemeral_keeps_a_separate_etcd_partition() {
         for own in [false, true] {
             let folder = tempfile::tempdir().unwrap();
-            let disk = Disk::new(folder.path().to_owned(), own, 1 << 30);
+            let disk = Disk::new(
+                folder.path().to_owned(),
+                own,
+                1 << 30,
+                TalosVersion::default(),
+            );
             disk.furnish(true).unwrap();
             disk.pretend_data().unwrap();
             assert!(disk.has_data());
@@ -214,7 +313,7 @@ mod tests {
 
     #[test]
     fn paths_cannot_leave_the_disk() {
-        let disk = Disk::new("/nowhere".into(), false, 0);
+        let disk = Disk::new("/nowhere".into(), false, 0, TalosVersion::default());
         assert_eq!(disk.path("/var/../../etc"), Path::new("/nowhere/var/etc"));
     }
 }

@@ -45,7 +45,7 @@
 //! | discovery has forgotten a node that is off | [`Simulator::let_pass`] with 30 minutes |
 //! | a node cannot reach the discovery service | [`Simulator::cut_discovery`] |
 //! | a reset that wipes nothing, or a node that does not return | [`Simulator::keep_disk`], [`Simulator::stay_down`] |
-//! | local volumes on EPHEMERAL, or a small disk | [`Simulator::add_file`], [`Builder::ephemeral_size`] |
+//! | local volumes on EPHEMERAL, or a small disk | [`Simulator::add_file`], [`Simulator::mount`], [`Builder::ephemeral_size`] |
 //!
 //! People cause some of them from another terminal, with `talos-sim stop cp-2` and other commands that
 //! a [`ControlSocket`] receives.
@@ -108,6 +108,7 @@ pub use calls::{Arguments, Call, Layer, Route};
 pub use certificates::{Authority, Identity, Purpose, ServerIdentity, Validity};
 pub use cluster::Kind;
 pub use controls::{Control, ControlSocket, Replacement, Targets};
+pub use disk::UserVolume;
 pub use error::Error;
 pub use etcd::read_snapshot;
 pub use faults::Fault;

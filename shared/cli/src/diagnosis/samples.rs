@@ -6,7 +6,7 @@ use etcdbackup::recovery::kubernetes::{
 // The included file imports these types from its parent module.
 use etcdbackup::recovery::{
     DataDirectory, DatabaseProof, NodeClock, NodeSurvey, Observed, Privileges, ReachedNode,
-    SnapshotAuthor, SnapshotFacts, Survey, Unknown, UnknownCause,
+    SnapshotAuthor, SnapshotFacts, SnapshotVolumes, Survey, Unknown, UnknownCause,
 };
 use kubernetes_client::ObjectList;
 

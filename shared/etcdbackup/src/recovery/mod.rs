@@ -61,6 +61,7 @@ pub use etcd_state::etcd_state;
 pub use etcd_upgrade::{EtcdStep, EtcdTarget, configured_etcd_image, talos_versions_with};
 pub use etcd_version::parse_minor_version;
 pub use exit_code::exit_of_unknown;
+pub use local_data::{LocalData, LocalLoss, SnapshotVolumes};
 pub use next_command::{bootstrap_command, guide_command, wipe_command};
 pub use observed::{Observed, Unknown, UnknownCause};
 pub use privileges::{PreviousPrivileges, Privileges};

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use super::condition::is_leaderless;
 use super::data_directory::{DATA_DIRECTORY, DataDirectory, UPLOADED_SNAPSHOT};
 use super::etcd_state::exit_reason;
-use super::local_data;
+use super::local_data::search_disk;
 use super::observed::{Observed, Unknown, UnknownCause};
 use super::restore_claim::CLAIM_BYTES;
 use super::survey::{NodeClock, NodeStorage, NodeSurvey, ReachedNode};
@@ -173,7 +173,7 @@ async fn ask_storage(node: &Node<'_>) -> NodeStorage {
         node.list(UPLOADED_SNAPSHOT, 1),
     );
     let mounts = Observed::from(mounts);
-    let local_data = local_data::find(node, mounts.get().map_or(&[], Vec::as_slice)).await;
+    let local_data = search_disk(node, &mounts).await;
     let total_size = |entries: Option<Vec<talos_client::FileEntry>>| {
         let bytes = entries.map(|entries| entries.iter().map(|entry| entry.bytes).sum());
         bytes.filter(|bytes| *bytes != CLAIM_BYTES as u64)

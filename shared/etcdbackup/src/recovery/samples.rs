@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::{
     DataDirectory, DatabaseProof, NodeClock, NodeSurvey, Observed, Privileges, ReachedNode,
-    SnapshotAuthor, SnapshotFacts, Survey, Unknown, UnknownCause,
+    SnapshotAuthor, SnapshotFacts, SnapshotVolumes, Survey, Unknown, UnknownCause,
 };
 use talos_client::{
     EtcdMember, FileEntry, MachineStatus, MachineType, MemberStatus, Mount, Service, ServiceEvent,
@@ -147,6 +147,7 @@ fn fill(node: &mut NodeSurvey, index: usize, is: Is, all: usize) {
     let mounted = if is == Is::Unmounted { "/" } else { "/var" };
     node.storage.mounts = Observed::Is(vec![Mount {
         at: mounted.to_owned(),
+        device: "/dev/sda4".to_owned(),
         bytes: 50_000_000_000,
         available: 40_000_000_000,
     }]);
@@ -276,6 +277,7 @@ pub(crate) fn file() -> SnapshotFacts {
         members: Vec::new(),
         keys: Observed::not_asked("no config"),
         privileges: Observed::Is(Privileges::default()),
+        volumes: SnapshotVolumes::default(),
         previous: None,
         quiet: None,
         no_space: false,

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::etcd_version;
+use super::local_data::SnapshotVolumes;
 use super::observed::Observed;
 use super::privileges::{PreviousPrivileges, PrivilegeReader, Privileges};
 use super::quiet_restore::QuietPlan;
@@ -60,6 +61,9 @@ pub struct SnapshotFacts {
     pub keys: Observed<KeyFacts>,
     /// Administrators and admission webhooks.
     pub privileges: Observed<Privileges>,
+    /// hostPath and local volumes. Empty until the values are read.
+    #[serde(skip)]
+    pub volumes: SnapshotVolumes,
     /// An older backup that the privileges are compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub previous: Option<PreviousPrivileges>,
@@ -241,6 +245,7 @@ impl SnapshotFacts {
             members: system.members.iter().map(etcd_member).collect(),
             keys: Observed::not_asked("there is no machine config to compare"),
             privileges: Observed::not_asked("objects in a damaged snapshot are not read"),
+            volumes: SnapshotVolumes::default(),
             previous: None,
             quiet: None,
             no_space: system.alarms.iter().any(Alarm::is_no_space),
@@ -260,8 +265,8 @@ impl SnapshotFacts {
         self.digest_holds.is_none()
     }
 
-    /// Reads all values, to find administrators and webhooks and to try the encryption keys of a
-    /// machine config. The text is the name of the file or node that the keys are from.
+    /// Reads all values, to find administrators, webhooks and volumes, and to try the encryption keys of
+    /// a machine config. The text is the name of the file or node that the keys are from.
     ///
     /// # Errors
     /// The snapshot is damaged.
@@ -272,6 +277,7 @@ impl SnapshotFacts {
     ) -> Result<(), Failure> {
         let mut report = keys.map(|(keys, _)| DecryptionReport::new(keys));
         let mut privileges = PrivilegeReader::default();
+        let mut volumes = SnapshotVolumes::default();
         let mut objects = 0;
         each_object(file, &self.name, |entry| {
             if entry.live {
@@ -279,9 +285,11 @@ impl SnapshotFacts {
                     report.add_value(entry.location(), entry.value);
                 }
                 privileges.see(&entry);
+                volumes.see(&entry);
                 objects += u64::from(matches!(entry.key, ParsedKey::Object(_)));
             }
         })?;
+        self.volumes = volumes;
         self.objects = Observed::Is(objects);
         self.privileges = Observed::Is(privileges.finish());
         if let (Some((keys, of)), Some(report)) = (keys, report) {

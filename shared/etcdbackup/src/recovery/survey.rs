@@ -10,11 +10,12 @@ use serde::Serialize;
 use super::data_directory::{DataDirectory, DataState};
 use super::database_proof::DatabaseProof;
 use super::etcd_version::parse_minor_version;
+use super::local_data::LocalData;
 use super::observed::{Observed, Unknown};
 use crate::advice::Command;
 use talos_client::{
-    ClusterMember, DiskUsage, EtcdAlarm, EtcdConfig, EtcdMember, MachineStatus, MachineType,
-    MemberStatus, Mount, Service, Volume,
+    ClusterMember, EtcdAlarm, EtcdConfig, EtcdMember, MachineStatus, MachineType, MemberStatus,
+    Mount, Service, Volume,
 };
 
 /// Everything that is known about the control plane.
@@ -160,7 +161,7 @@ pub struct NodeStorage {
     /// Size of an uploaded snapshot, if there is one.
     pub uploaded: Observed<Option<u64>>,
     /// Data on EPHEMERAL that belongs neither to Talos nor to Kubernetes.
-    pub local_data: Observed<Vec<DiskUsage>>,
+    pub local_data: Observed<Vec<LocalData>>,
 }
 
 /// The machine behind an endpoint.

@@ -94,7 +94,7 @@ fn the_partition_with_etcd_is_wiped_and_progress_is_shown() {
 #[test]
 fn only_a_separate_etcd_partition_is_wiped() {
     let own =
-        json!({"version": "v1.14.0", "etcdPartition": true, "localData": {"/var/openebs": 1}});
+        json!({"version": "v1.14.0", "etcdPartition": true, "localData": {"/var/openebs": 8192}});
     let stubs = stopped(own);
     ok(&wipe(&stubs, &["--confirm", "stubs"]));
     assert_eq!(reset(&stubs), expected("ETCD"));

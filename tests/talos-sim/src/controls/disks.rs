@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use crate::certificates::Authority;
-use crate::disk::{KUBECONFIG, Wipe};
+use crate::disk::{KUBECONFIG, UserVolume, Wipe};
 use crate::error::Error;
 use crate::simulator::Simulator;
 use crate::state::Secrets;
@@ -132,6 +132,15 @@ impl Simulator {
         fs::create_dir_all(folder).map_err(Error::at(&tried))?;
         let file = File::create(&path).map_err(Error::at(&tried))?;
         file.set_len(bytes).map_err(Error::at(&tried))
+    }
+
+    /// Mounts a user volume at `/var/mnt/NAME`.
+    ///
+    /// # Errors
+    /// When its directory cannot be created.
+    pub fn mount(&self, node: usize, name: &str, volume: UserVolume) -> Result<(), Error> {
+        let mounted = self.node(node).disk.mount(name, volume);
+        mounted.map_err(Error::at("mounting a user volume"))
     }
 
     /// Reads a file from a node's disk, for example `/var/lib/etcd/member/snap/db`.

@@ -17,7 +17,7 @@ use talos_proto::machine::{
 use tonic::Status;
 
 use super::{Machined, tar};
-use crate::disk::{DATA, ETCD_LOG, KUBECONFIG};
+use crate::disk::{DATA, ETCD_LOG, KUBECONFIG, UserVolume};
 use crate::routing::{Messages, Struck};
 use crate::snapshot::{SnapshotStream, Source};
 use crate::state::HeldUp;
@@ -335,6 +335,13 @@ impl Machined {
         ];
         if !self.node.machine().is_held_up(HeldUp::Disk) {
             stats.push(mount("/dev/sda4", "/var", disk.size, disk.available()));
+            for (at, volume) in disk.user_volumes() {
+                let device = match volume {
+                    UserVolume::Partition => "/dev/sdb1",
+                    UserVolume::Directory => "/dev/sda4",
+                };
+                stats.push(mount(device, &at, disk.size, disk.available()));
+            }
             if disk.has_etcd_partition {
                 let used = disk.used(DATA);
                 stats.push(mount(

@@ -2,8 +2,7 @@
 
 use crate::diagnosis::evidence::Evidence;
 use crate::diagnosis::finding::{Finding, about};
-use etcdbackup::recovery::wipe::list_local_data;
-use etcdbackup::recovery::{Condition, Observed, UnknownCause, free_up_space};
+use etcdbackup::recovery::{Condition, LocalLoss, Observed, UnknownCause, free_up_space};
 use etcdbackup::units::format_bytes;
 
 /// Free space for a restore whose snapshot is not known: images, the upload and the database.
@@ -64,17 +63,23 @@ pub(super) fn databases(evidence: &Evidence<'_>) -> Vec<Finding> {
 /// A wipe deletes only data of Talos and Kubernetes.
 pub(super) fn local_data(evidence: &Evidence<'_>) -> Vec<Finding> {
     evidence.each(|node| {
-        about(&node.storage.local_data, |found| {
-            if found.is_empty() {
+        about(&node.storage.local_data, |_| {
+            let loss = LocalLoss::find(node, evidence.file);
+            if !loss.has_data() {
                 return Finding::ok("the EPHEMERAL partition has only data of Talos and Kubernetes");
             }
-            let hint = if node.etcd_partition().is_and(|is_separate| *is_separate) {
-                "a wipe does not delete this data, because etcd has its own partition"
-            } else {
-                "copy this data before you wipe the node. Then add `--lose-local-data` to `talosctl-recover-wipe`"
-            };
-            let list = list_local_data(found);
-            Finding::warn(format!("the EPHEMERAL partition also has data that does not belong to Talos or Kubernetes: {list}")).hint(hint)
+
+            let warning = Finding::warn(format!(
+                "the EPHEMERAL partition also has data that does not belong to Talos or Kubernetes: {}",
+                loss.summary()
+            ));
+            if node.etcd_partition().is_and(|is_separate| *is_separate) {
+                return warning.hint("a wipe does not delete this data, because etcd has its own partition");
+            }
+            warning.advise(
+                "a wipe of this node needs `--lose-local-data`. Copy the data first",
+                loss.copy_commands(node),
+            )
         })
     })
 }

@@ -5,8 +5,9 @@ use crate::diagnosis::Severity;
 use crate::diagnosis::evidence::Client;
 use crate::diagnosis::samples::{Is, NOW, at, event, kubernetes, reason, survey};
 use etcdbackup::failure::Exit;
+use etcdbackup::recovery::LocalData;
 use etcdbackup::recovery::{Observed, Survey, UnknownCause, Verdict, reach_verdict};
-use talos_client::{DiskUsage, MachineStatus, MachineType, Mount};
+use talos_client::{MachineStatus, MachineType, Mount};
 
 fn found(checks: &[Check], survey: &Survey) -> Vec<Finding> {
     let judgement = reach_verdict(survey);
@@ -165,12 +166,13 @@ fn everything_that_prevents_a_restore_is_found() {
     });
     survey.nodes[1].storage.mounts = Observed::Is(vec![Mount {
         at: "/var".to_owned(),
+        device: "/dev/sda4".to_owned(),
         bytes: 1 << 30,
         available: 1 << 20,
     }]);
-    survey.nodes[2].storage.local_data = Observed::Is(vec![DiskUsage {
-        path: "/var/openebs".to_owned(),
-        bytes: 5 << 20,
+    survey.nodes[2].storage.local_data = Observed::Is(vec![LocalData {
+        path: "/var/openebs".into(),
+        bytes: Some(5 << 20),
     }]);
     if let Observed::Is(config) = &mut survey.nodes[2].etcd_config {
         config.advertised.clear();

@@ -3,6 +3,7 @@
 //! The first node is wiped alone. The others follow when it is back and empty. Only a working
 //! cluster that the operator discards is wiped at once. [`plan_wipe()`] decides what may be wiped.
 
+mod check_local_data;
 mod plan;
 mod plan_wipe;
 mod watch_reset;
@@ -13,9 +14,7 @@ use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 
 pub use plan::{WipePlan, WipeStep};
-pub use plan_wipe::{
-    WipeRequest, check_cluster_name, list_local_data, plan_wipe, unsaved_databases,
-};
+pub use plan_wipe::{WipeRequest, check_cluster_name, plan_wipe, unsaved_databases};
 
 use super::condition::Condition;
 use super::probe_node::{boot_id, probe_node};

@@ -1,7 +1,7 @@
 //! The nodes and partitions to wipe.
 
-use crate::units::format_bytes;
-use talos_client::{DiskUsage, EtcdPartition};
+use crate::recovery::local_data::LocalLoss;
+use talos_client::EtcdPartition;
 
 /// The nodes and partitions to wipe.
 #[derive(Debug, Clone, PartialEq)]
@@ -33,7 +33,7 @@ pub struct WipeStep {
     /// The partition to wipe.
     pub place: EtcdPartition,
     /// Other data that is deleted with it.
-    pub local_data: Vec<DiskUsage>,
+    pub local_data: LocalLoss,
 }
 
 impl WipePlan {
@@ -46,12 +46,8 @@ impl WipePlan {
         for step in &self.wipe {
             let (machine, partition) = (&step.machine, step.place.label());
             text += &format!("{machine}: wipe {partition}, then reboot\n");
-            for data in &step.local_data {
-                text += &format!(
-                    "  also deletes {} ({})\n",
-                    data.path,
-                    format_bytes(data.bytes)
-                );
+            for line in step.local_data.plan_lines() {
+                text += &format!("  {line}\n");
             }
         }
         if self.wipe.is_empty() {

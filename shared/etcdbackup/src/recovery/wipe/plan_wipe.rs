@@ -6,6 +6,7 @@
 use super::super::cluster_name::CHECK_CONTEXT;
 use super::super::condition::Condition;
 use super::super::control_plane::{bring_back, node_unknown, silent_nodes};
+use super::super::local_data::LocalLoss;
 use super::super::next_command::discard_command;
 use super::super::observed::Observed;
 use super::super::problems::{MemberProblem, find_problems};
@@ -13,11 +14,11 @@ use super::super::snapshot_facts::SnapshotFacts;
 use super::super::survey::{NodeSurvey, Survey};
 use super::super::verdict::{Judgement, Verdict};
 use super::super::way_back::PERMITTED;
+use super::check_local_data::check_local_data;
 use super::plan::{WipePlan, WipeStep};
 use crate::advice::{Advice, Command};
 use crate::failure::{Exit, Failure};
-use crate::units::format_bytes;
-use talos_client::{DiskUsage, EtcdPartition};
+use talos_client::EtcdPartition;
 
 /// The nodes to wipe, and the losses that the operator accepts.
 pub struct WipeRequest<'a> {
@@ -59,6 +60,9 @@ pub fn plan_wipe(
     check_databases(survey, &targets, request)?;
     let steps = targets.iter().map(|node| step(node, request));
     let wipe: Vec<WipeStep> = steps.collect::<Result<_, Failure>>()?;
+    if !request.lose_local_data {
+        check_local_data(&targets, request.facts)?;
+    }
     Ok(WipePlan {
         cluster: survey.cluster_name()?,
         at_once: request.discard_cluster.is_some(),
@@ -254,30 +258,10 @@ fn step(node: &NodeSurvey, request: &WipeRequest<'_>) -> Result<WipeStep, Failur
         Observed::Is(false) => EtcdPartition::Ephemeral,
         Observed::Unknown(unknown) => return Err(node_unknown(node, &unknown)),
     };
-    let local_data = match (place, &node.storage.local_data) {
-        (EtcdPartition::OwnPartition, _) => Vec::new(),
-        (EtcdPartition::Ephemeral, Observed::Is(found)) => found.clone(),
-        (EtcdPartition::Ephemeral, Observed::Unknown(_)) if request.lose_local_data => Vec::new(),
-        (EtcdPartition::Ephemeral, Observed::Unknown(unknown)) => {
-            let what = format!(
-                "node {} does not show what else is stored on its EPHEMERAL partition: {}",
-                node.title(),
-                unknown.reason
-            );
-            return Err(Failure::new(Exit::No, what).hint(
-                "use a talosconfig with the role os:admin, or allow the loss with `--lose-local-data`",
-            ));
-        }
+    let local_data = match place {
+        EtcdPartition::OwnPartition => LocalLoss::default(),
+        EtcdPartition::Ephemeral => LocalLoss::find(node, Some(request.facts)),
     };
-    if !local_data.is_empty() && !request.lose_local_data {
-        let what = format!(
-            "node {} has other data on its EPHEMERAL partition, which the wipe would delete: {}",
-            node.title(),
-            list_local_data(&local_data)
-        );
-        return Err(Failure::new(Exit::No, what)
-            .hint("copy this data to another machine, then add `--lose-local-data`"));
-    }
     Ok(WipeStep {
         node: node.node.clone(),
         title: node.title(),
@@ -285,14 +269,6 @@ fn step(node: &NodeSurvey, request: &WipeRequest<'_>) -> Result<WipeStep, Failur
         place,
         local_data,
     })
-}
-
-/// Lists other data on EPHEMERAL with its size.
-pub fn list_local_data(data: &[DiskUsage]) -> String {
-    let all = data
-        .iter()
-        .map(|one| format!("{} ({})", one.path, format_bytes(one.bytes)));
-    all.collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

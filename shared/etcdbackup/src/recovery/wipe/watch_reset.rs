@@ -82,7 +82,7 @@ mod tests {
             title: "cp-1 (a)".to_owned(),
             machine: "cp-1 (a)".to_owned(),
             place: EtcdPartition::Ephemeral,
-            local_data: Vec::new(),
+            local_data: crate::recovery::LocalLoss::default(),
         };
         let phase = |name: &str| NodeEvent::Phase(name.to_owned());
         assert_eq!(milestone(&phase("cleanup")), Some("stopping pods"));

@@ -3,6 +3,7 @@
 mod at_once;
 mod damaged;
 mod document;
+mod local_volumes;
 mod new_cluster;
 mod pages;
 mod quiet;

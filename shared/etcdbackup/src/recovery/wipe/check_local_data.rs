@@ -1,0 +1,53 @@
+//! Stops a wipe that would delete local volumes.
+
+use crate::advice::Advice;
+use crate::failure::{Exit, Failure};
+use crate::recovery::local_data::LocalLoss;
+use crate::recovery::snapshot_facts::SnapshotFacts;
+use crate::recovery::survey::NodeSurvey;
+
+/// Refuses if a node has other data on the partition that is wiped, or may have. The refusal names all
+/// such nodes, because `--lose-local-data` applies to all of them.
+pub(super) fn check_local_data(
+    targets: &[&NodeSurvey],
+    backup: &SnapshotFacts,
+) -> Result<(), Failure> {
+    let mut reasons = Vec::new();
+    let mut commands = Vec::new();
+    let mut is_all_listed = true;
+
+    for node in targets {
+        if node.etcd_partition().is_and(|is_separate| *is_separate) {
+            continue;
+        }
+        let title = node.title();
+
+        if let Some(unknown) = node.storage.local_data.unknown() {
+            reasons.push(format!(
+                "node {title} does not show what else is stored on its EPHEMERAL partition: {}",
+                unknown.reason
+            ));
+            commands.push(node.talosctl("usage /var -d 3 --humanize"));
+            is_all_listed = false;
+        }
+
+        let loss = LocalLoss::find(node, Some(backup));
+        if loss.has_data() {
+            reasons.push(format!(
+                "node {title} has other data on its EPHEMERAL partition, which the wipe would delete: {}",
+                loss.summary()
+            ));
+            commands.extend(loss.copy_commands(node));
+        }
+    }
+    if reasons.is_empty() {
+        return Ok(());
+    }
+
+    let text = if is_all_listed {
+        "copy this data to your machine, then add `--lose-local-data`"
+    } else {
+        "look for data and copy it to your machine, then add `--lose-local-data`"
+    };
+    Err(Failure::new(Exit::No, reasons.join("; ")).hint(Advice::new(text, commands)))
+}
