@@ -3,6 +3,7 @@
 
 use etcdbackup::failure::{Exit, Failure};
 use etcdbackup::recovery::machine_config::collect_configs;
+use etcdbackup::recovery::prepare_store;
 use etcdbackup_cli::SnapshotInput;
 use etcdbackup_cli::diagnosis::{Assertion, must_pass};
 
@@ -26,8 +27,13 @@ impl Guide<'_> {
         // A mistyped node or workload must be noticed before the wipe.
         if let Some(choice) = self.cli.limits.quiet_choice() {
             self.plan(&mut input, &choice, state).await?;
-            input.facts.quiet = None;
         }
+        // So must a snapshot that cannot be rewritten, or a full disk.
+        if !self.cli.limits.keep_revision {
+            let rehearsal = prepare_store(&input.file, &input.facts);
+            self.wait_for("checking the upload", rehearsal).await??;
+        }
+        input.facts.quiet = None;
         let command = check_command("nodes", Some(&input.facts));
         self.step("Check the nodes", &command);
         let configs = collect_configs(self.talos, &state.survey);

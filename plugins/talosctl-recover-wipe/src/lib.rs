@@ -3,8 +3,8 @@
 use clap::{CommandFactory, Parser};
 use etcdbackup::advice::Command;
 use etcdbackup::failure::{Exit, Failure};
-use etcdbackup::recovery::Confirm;
 use etcdbackup::recovery::wipe::{WipeRequest, check_cluster_name, plan_wipe, wipe};
+use etcdbackup::recovery::{Confirm, prepare_store};
 use etcdbackup_cli::diagnosis::must_pass;
 use etcdbackup_cli::text::command_line;
 use etcdbackup_cli::{
@@ -80,6 +80,9 @@ async fn wipe_nodes(cli: &RecoverWipe, context: &Context) -> Result<Exit, Failur
     check_role(&talos, cli.dry_run, ui)?;
     let trust = cli.stored.author.trust()?;
     let input = SnapshotInput::find(&cli.restore_from, None, &cli.stored, &trust, context).await?;
+    // This takes a while, so it comes before the survey, which must be recent.
+    let rehearsal = prepare_store(&input.file, &input.facts);
+    let unprepared = ui.wait_for("checking the upload", rehearsal).await.err();
     let beforehand = cli.cluster.hints(Some(&input.facts));
     let confirm = if cli.dry_run || cli.confirm.is_none() {
         Confirm::Skip
@@ -100,6 +103,10 @@ async fn wipe_nodes(cli: &RecoverWipe, context: &Context) -> Result<Exit, Failur
     let plan = plan_wipe(&survey, &judgement, &request)?;
     for warning in must_pass(&input.facts, &survey)? {
         ui.warn_with_hint(&warning.what, warning.hint.as_ref());
+    }
+    // This is no reason to refuse, because the snapshot is intact and can be restored unchanged.
+    if let Some(failure) = unprepared.filter(|_| !plan.rejoins) {
+        ui.warn_with_hint(&failure.what, failure.hint.as_ref());
     }
     ui.report(&plan.text())?;
     if plan.wipe.is_empty() || cli.dry_run {

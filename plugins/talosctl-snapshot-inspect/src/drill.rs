@@ -1,7 +1,7 @@
 //! `drill`: restores the snapshot into a temporary etcd and checks the result.
 
 use etcd_snapshot::finding::Severity;
-use etcdbackup::drill::{AssertionOutcome, DrillReport, run_drill};
+use etcdbackup::drill::{AssertionOutcome, DrillReport, KEYS_ASSERTION, run_drill};
 use etcdbackup::failure::{Exit, Failure};
 use etcdbackup_cli::Context;
 
@@ -30,11 +30,11 @@ pub(crate) async fn run(verb: Drill, context: Context) -> Result<Exit, Failure> 
     })
 }
 
-/// Successful checks are only listed if all details are wanted.
+/// Except for the keys, successful checks are only listed if all details are wanted.
 fn text(report: &DrillReport, wide: bool) -> String {
     let mut shown = String::new();
     for assertion in &report.assertions {
-        if wide || assertion.outcome != AssertionOutcome::Ok {
+        if wide || assertion.outcome != AssertionOutcome::Ok || assertion.name == KEYS_ASSERTION {
             let outcome = assertion.outcome.word();
             shown += &line(&assertion.name, &format!("{outcome}: {}", assertion.detail));
         }

@@ -173,7 +173,7 @@ pub(crate) fn verify_digest<S: ReadAt>(database: &Database<S>) -> io::Result<Dig
     }
 }
 
-fn copy<S: ReadAt>(
+pub(crate) fn copy<S: ReadAt>(
     database: &Database<S>,
     mut to: impl FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<()> {

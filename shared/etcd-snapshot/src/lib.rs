@@ -7,7 +7,8 @@
 //!   members.
 //! - [`bolt`] and [`etcd`] read records, [`kubernetes`] reads objects, and [`encryption`] decrypts
 //!   them.
-//! - [`store_writer`] writes a new store for a restore, so that clients notice it.
+//! - [`store_writer`] writes a new store for a restore, so that clients notice it, and
+//!   [`store_check`] compares it with its snapshot.
 
 mod bit_set;
 pub mod bolt;
@@ -24,6 +25,7 @@ pub mod protobuf;
 pub mod same_bytes;
 #[cfg(test)]
 mod samples;
+pub mod store_check;
 pub mod store_writer;
 
 pub use check::{CheckedSnapshot, DigestStatus, Proof, StructureVerified, check_snapshot};

@@ -115,10 +115,21 @@ impl KeyFormat {
 
     /// Decodes a key.
     pub fn parse<'a>(&self, key: &'a [u8]) -> ParsedKey<'a> {
-        let key = std::str::from_utf8(key).ok();
-        let path = key.and_then(|key| key.strip_prefix(self.prefix.as_str())?.strip_prefix('/'));
-        path.and_then(parse_path)
+        self.path(key)
+            .and_then(parse_path)
             .map_or(ParsedKey::Other, ParsedKey::Object)
+    }
+
+    /// The first part after the prefix, such as `masterleases`. `None` for keys of other programs.
+    pub fn folder<'a>(&self, key: &'a [u8]) -> Option<&'a str> {
+        self.path(key)?.split_once('/').map(|(folder, _)| folder)
+    }
+
+    fn path<'a>(&self, key: &'a [u8]) -> Option<&'a str> {
+        std::str::from_utf8(key)
+            .ok()?
+            .strip_prefix(self.prefix.as_str())?
+            .strip_prefix('/')
     }
 }
 

@@ -8,7 +8,8 @@
 //!
 //! Old versions of keys are left out and pages are full, so the new store is smaller than the
 //! snapshot. A filter can also leave out keys, or give them another value. The result is restored
-//! like any snapshot, by etcd 3.4 to 3.7. The snapshot itself does not change.
+//! like any snapshot, by etcd 3.4 to 3.7. The snapshot itself does not change. Check the
+//! result with [`crate::store_check`] before you restore it.
 //!
 //! # Example
 //!
@@ -49,6 +50,7 @@ use super::check::{DigestStatus, verify_digest};
 use super::etcd::{DatabaseSummary, KeyValue};
 use super::finding::{Finding, Severity};
 use super::meta::{Meta, TRAILER_BYTES};
+use super::store_check::StoreFault;
 use contents::Contents;
 use page::PageWriter;
 use sealed_writer::SealedWriter;
@@ -85,6 +87,9 @@ pub enum WriteStoreError {
     /// The snapshot does not match its digest.
     #[error("the snapshot is damaged, or changed while it was read")]
     Changed,
+    /// The new store did not pass its check.
+    #[error("the new store {0}")]
+    Faulty(#[from] StoreFault),
     /// The snapshot cannot be read.
     #[error("cannot read the snapshot: {0}")]
     Read(io::Error),
@@ -150,11 +155,6 @@ impl<S: ReadAt> StoreWriter<S> {
     /// The revision at which the restored etcd starts.
     pub fn revision(&self) -> i64 {
         self.contents.revision
-    }
-
-    /// The first page, which helps to recognize the store after an upload.
-    pub fn first_page(&self) -> Vec<u8> {
-        self.meta_page(0)
     }
 
     /// Writes the store, page by page, and then its SHA-256 digest. The digest is only written if

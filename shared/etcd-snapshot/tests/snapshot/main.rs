@@ -13,5 +13,6 @@ mod fixtures;
 mod history;
 mod reading;
 mod shapes;
+mod store_check;
 mod store_writer;
 mod writer;

@@ -8,6 +8,7 @@ use etcd_snapshot::bolt::Database;
 use etcd_snapshot::check_snapshot;
 use etcd_snapshot::etcd::{BUCKETS, KeyValue, RecordKey, Revision};
 use etcd_snapshot::finding::Severity;
+use etcd_snapshot::store_check::CheckedStore;
 use etcd_snapshot::store_writer::{Decision, StoreWriter, WriteStoreError};
 use jiff::Timestamp;
 
@@ -29,12 +30,13 @@ fn plan(
 }
 
 /// Writes a new store and checks what holds for each.
-fn rewritten(snapshot: &[u8], decide: impl FnMut(&KeyValue<'_>) -> Decision) -> Vec<u8> {
-    let store = plan(snapshot, decide).unwrap();
+fn rewritten(snapshot: &[u8], decide: impl Fn(&KeyValue<'_>) -> Decision) -> Vec<u8> {
+    let store = plan(snapshot, &decide).unwrap();
     let mut written = Vec::new();
     store.write_to(&mut written).unwrap();
     assert_eq!(written.len() as u64, store.bytes());
-    assert!(written.starts_with(&store.first_page()));
+    let is_planned = |old: &KeyValue<'_>, found: &Decision| decide(old) == *found;
+    CheckedStore::check(&*written, snapshot, store.revision(), is_planned).unwrap();
     let checked = check_snapshot(&*written).unwrap();
     assert!(checked.structure_verified().is_some(), "{checked:?}");
     assert_eq!(checked.summary.true_revision, store.revision());

@@ -1,6 +1,6 @@
 //! Fetches a backup, decrypts and verifies it, and writes it to a file or stdout.
 
-use std::io::{self, BufWriter, Read, Write};
+use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
@@ -14,14 +14,14 @@ use super::source::SourceMessage;
 use super::source_kind::SourceKind;
 use super::space_limit::SpaceLimit;
 use super::worker_thread;
-use crate::clock;
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 use crate::messages::IntoFailure;
+use crate::recovery::{StoreSource, store_failure};
 use crate::temporary_file::{create_unnamed_file, create_unnamed_file_in, duplicate};
 use backup_encryption::{Identities, OpenBackupError};
 use backup_store::ObjectBody;
 use etcd_snapshot::digest::FinishError;
-use etcd_snapshot::store_writer::{Decision, StoreWriter, WriteStoreError};
+use etcd_snapshot::store_writer::WriteStoreError;
 use etcd_snapshot::{DigestVerified, SnapshotError, SnapshotVerifier};
 
 /// Maximum number of chunks between the download and the thread that decrypts them.
@@ -96,7 +96,9 @@ pub async fn pull(
         let reader = ChunkReader::new(from);
         match written_as {
             PullForm::Stored => write_stored(reader, target),
-            PullForm::Snapshot => write_snapshot(reader, &name, &identities, target),
+            PullForm::Snapshot => {
+                write_snapshot(reader, &name, &identities, target).map(|proven| proven.bytes)
+            }
             PullForm::NewStore => write_new_store(reader, &name, &identities, target),
         }
     });
@@ -159,11 +161,11 @@ fn write_snapshot(
     name: &str,
     identities: &Identities,
     target: OutputWriter,
-) -> Result<u64, Failure> {
+) -> Result<DigestVerified, Failure> {
     let room = target.room.clone();
     let (target, proven) = extract(reader, name, identities, target, Some(room))?;
     target.publish()?;
-    Ok(proven.bytes)
+    Ok(proven)
 }
 
 /// Writes the snapshot in the backup `name` to `to`. The last 32 bytes are written only if it is proven.
@@ -215,28 +217,36 @@ fn write_new_store(
     identities: &Identities,
     mut target: OutputWriter,
 ) -> Result<u64, Failure> {
-    let spool = match target.folder() {
-        Some(folder) => create_unnamed_file_in(folder, name)?,
-        None => create_unnamed_file(name)?,
+    let create_file = || match target.folder() {
+        Some(folder) => create_unnamed_file_in(folder, name),
+        None => create_unnamed_file(name),
     };
+
+    let spool = create_file()?;
     let copy = OutputTarget::Spool(duplicate(&spool, name)?)
         .open()?
         .up_to(target.room.max_size);
-    write_snapshot(reader, name, identities, copy)?;
-    let store = StoreWriter::plan(spool, clock::now(), |_| Decision::Keep);
-    let written = store.and_then(|store| {
-        store.write_to(BufWriter::with_capacity(BUFFER, &mut target))?;
-        Ok(store.bytes())
-    });
-    let bytes = written.map_err(|error| match error {
+    let proven = write_snapshot(reader, name, identities, copy)?;
+
+    let source = StoreSource {
+        snapshot: &spool,
+        sha256: Some(&proven.sha256),
+        quiet: None,
+    };
+    let store = source.write_checked(create_file()?).map_err(|error| match error {
         WriteStoreError::Write(error) => cannot_write(&error),
-        error => {
-            let what = format!("{name}: cannot raise the revision: {error}");
-            Failure::new(Exit::Data, what).hint(
-                "fetch it without `--bump-revision`, and restart the kubelets and all controllers after the restore",
-            )
-        }
+        error => store_failure(
+            error,
+            name,
+            "fetch it without `--bump-revision`, and restart the kubelets and all controllers after the restore",
+        ),
     })?;
+    // The output needs the room of the snapshot.
+    drop(spool);
+
+    store
+        .copy_to(&mut target)
+        .map_err(|error| cannot_write(&error))?;
     target.publish()?;
-    Ok(bytes)
+    Ok(store.bytes())
 }

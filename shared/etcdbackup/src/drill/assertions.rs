@@ -3,11 +3,16 @@
 use std::fmt;
 
 use serde::Serialize;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::client::DrillClient;
+use super::served_keys::ServedKeys;
 use super::server::NAME;
+use crate::failure::Failure;
 use etcd_snapshot::etcd::{Alarm, DatabaseSummary};
+
+/// Name of the assertion that compares all keys with the backup.
+pub const KEYS_ASSERTION: &str = "keys";
 
 /// The key that is written, read and deleted. It is outside of `/registry`.
 const PROBE: &[u8] = b"etcdbackup-drill-probe";
@@ -52,25 +57,26 @@ pub struct Assertion {
     pub keys: Vec<String>,
 }
 
-/// Compares a restored etcd with its snapshot.
-pub(super) async fn check_all(client: &DrillClient, expected: &DatabaseSummary) -> Vec<Assertion> {
-    let (revision, hash_kv) = (expected.true_revision, &expected.hash_kv);
-    // Old versions refuse the revision of the last compaction. Then it is also the newest revision.
-    let at = if revision > hash_kv.compact_revision {
-        revision
-    } else {
-        0
-    };
+/// Compares a restored etcd with the `backup`. Only revision and hash are those of the new `store`.
+///
+/// Reading the `served` keys takes long, so it comes after the hash, which changes when a lease expires.
+pub(super) async fn check_all(
+    client: &DrillClient,
+    backup: &DatabaseSummary,
+    store: &DatabaseSummary,
+    served: impl Future<Output = Result<Result<ServedKeys, Status>, Failure>>,
+) -> Result<Vec<Assertion>, Failure> {
     // The record of a raised revision has no key, so etcd does not count it.
-    let live_keys = expected.live_keys - u64::from(expected.bumped);
-    let system = &expected.system;
+    let live_keys = backup.live_keys - u64::from(backup.bumped);
+    let system = &backup.system;
     let auth = system.auth.enabled;
+
     let mut assertions = vec![
         judge(auth, "revision", client.revision().await, |seen| {
-            compare_revision(seen, revision)
+            compare_revision(seen, store.true_revision)
         }),
-        judge(auth, "hash-kv", client.hash_kv(at).await, |hash| {
-            compare(&hash, &hash_kv.hash)
+        judge(auth, "hash-kv", client.hash_kv().await, |hash| {
+            compare(&hash, &store.hash_kv.hash)
         }),
         judge(auth, "health", client.reads().await, |()| {
             Ok("a linearizable read succeeds".to_owned())
@@ -78,24 +84,25 @@ pub(super) async fn check_all(client: &DrillClient, expected: &DatabaseSummary) 
         judge(auth, "alarms", client.alarms().await, |alarms| {
             no_alarms(&alarms)
         }),
-        judge(auth, "keys", client.count(at).await, |count| {
-            compare(&count, &live_keys)
+        judge(auth, KEYS_ASSERTION, served.await?, |served| {
+            served.compare(live_keys)
         }),
         judge(auth, "members", client.members().await, |members| {
             compare(members.join(", ").as_str(), NAME)
         }),
         judge(auth, "write", client.probe(PROBE, b"1").await, written),
     ];
-    // A restore keeps this alarm, and etcd accepts no writes until it is disarmed.
-    if system.alarms.iter().any(Alarm::is_no_space) {
-        for one in &mut assertions {
-            if matches!(one.name.as_str(), "alarms" | "write") {
-                one.outcome = AssertionOutcome::Skipped;
-                one.detail = NO_SPACE.to_owned();
+
+    // A restore keeps this alarm, and etcd accepts no writes until it is disarmed. It excuses no other alarm.
+    if !system.alarms.is_empty() && system.alarms.iter().all(Alarm::is_no_space) {
+        for assertion in &mut assertions {
+            if matches!(assertion.name.as_str(), "alarms" | "write") {
+                assertion.outcome = AssertionOutcome::Skipped;
+                assertion.detail = NO_SPACE.to_owned();
             }
         }
     }
-    assertions
+    Ok(assertions)
 }
 
 fn written((value, deleted): (Vec<u8>, i64)) -> Result<String, String> {
@@ -145,7 +152,7 @@ fn judge<T>(
     check: impl FnOnce(T) -> Result<String, String>,
 ) -> Assertion {
     let (outcome, detail) = match seen {
-        Err(status) if auth => {
+        Err(status) if auth && needs_password(&status) => {
             let error = status.message();
             let detail = format!("authentication is enabled in this snapshot: {error}");
             (AssertionOutcome::Skipped, detail)
@@ -164,6 +171,14 @@ fn judge<T>(
     }
 }
 
+/// etcd has several codes for a call without a user, depending on the version and the call.
+fn needs_password(status: &Status) -> bool {
+    matches!(
+        status.code(),
+        Code::PermissionDenied | Code::Unauthenticated
+    ) || status.message().contains("user name is empty")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -173,6 +188,13 @@ mod tests {
         assert_eq!(compare_revision(7, 7), Ok("7".to_owned()));
         assert!(compare_revision(9, 7).unwrap().contains("2 more"));
         assert!(compare_revision(6, 7).is_err());
+    }
+
+    #[test]
+    fn authentication_does_not_excuse_an_etcd_that_has_stopped() {
+        let stopped = Err::<u64, _>(Status::unavailable("connection refused"));
+        let judged = judge(true, "health", stopped, |_| Ok(String::new()));
+        assert_eq!(judged.outcome, AssertionOutcome::Failed);
     }
 
     #[test]

@@ -11,8 +11,8 @@ use talos_proto::etcd::cluster_client::ClusterClient;
 use talos_proto::etcd::kv_client::KvClient;
 use talos_proto::etcd::maintenance_client::MaintenanceClient;
 use talos_proto::etcd::{
-    AlarmRequest, AlarmType, DeleteRangeRequest, HashKvRequest, MemberListRequest, PutRequest,
-    RangeRequest, StatusRequest, StatusResponse,
+    AlarmRequest, AlarmType, DeleteRangeRequest, HashKvRequest, KeyValue, MemberListRequest,
+    PutRequest, RangeRequest, StatusRequest, StatusResponse,
 };
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
@@ -100,14 +100,26 @@ impl DrillClient {
         Ok(alarms.map(|alarm| name(alarm.alarm)).collect())
     }
 
-    /// HashKV at a revision; 0 is the newest.
-    pub(super) async fn hash_kv(&self, revision: i64) -> Result<u32, Status> {
-        let request = HashKvRequest { revision };
+    /// HashKV at the newest revision. Old versions refuse that of the restore, because it is compacted.
+    pub(super) async fn hash_kv(&self) -> Result<u32, Status> {
+        let request = HashKvRequest { revision: 0 };
         let answer = self.maintenance().hash_kv(request).await?;
         Ok(answer.into_inner().hash)
     }
 
-    /// Number of keys at a revision; 0 is the newest.
+    /// A key at a revision.
+    pub(super) async fn get(&self, key: &[u8], revision: i64) -> Result<Option<KeyValue>, Status> {
+        let request = RangeRequest {
+            key: key.to_vec(),
+            revision,
+            ..RangeRequest::default()
+        };
+        // The cluster may have allowed larger values than gRPC does by default.
+        let mut kv = self.kv().max_decoding_message_size(usize::MAX);
+        Ok(kv.range(request).await?.into_inner().kvs.pop())
+    }
+
+    /// Number of keys at a revision.
     pub(super) async fn count(&self, revision: i64) -> Result<u64, Status> {
         let request = RangeRequest {
             key: ALL.to_vec(),

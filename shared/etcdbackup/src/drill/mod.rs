@@ -1,4 +1,4 @@
-//! The drill: restores a snapshot on this machine, and compares the result with the file.
+//! The drill: restores a snapshot on this machine, and compares the result with the snapshot.
 //!
 //! It is the restore of a cluster: the new store that a node would get, in a temporary etcd. With a
 //! kube-apiserver, the drill also reads every object.
@@ -13,11 +13,12 @@ mod client;
 mod folder;
 mod objects;
 mod process;
+mod served_keys;
 mod server;
 mod tools;
 
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io;
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
@@ -25,14 +26,15 @@ use tokio::task::spawn_blocking;
 
 use crate::backup::panicked;
 use crate::failure::{Exit, Failure};
-use crate::recovery::bootstrap::new_store;
-use crate::recovery::parse_minor_version;
 use crate::recovery::quiet_restore::{QuietChoice, QuietPlan};
-use etcd_snapshot::{CheckedSnapshot, check_snapshot};
+use crate::recovery::{StoreSource, parse_minor_version, store_failure};
+use etcd_snapshot::CheckedSnapshot;
+use etcd_snapshot::store_check::CheckedStore;
 use folder::DrillFolder;
+use served_keys::ServedKeys;
 
 pub use api_server::KubeApiserver;
-pub use assertions::{Assertion, AssertionOutcome};
+pub use assertions::{Assertion, AssertionOutcome, KEYS_ASSERTION};
 pub use objects::ReadObjects;
 pub use tools::EtcdTools;
 
@@ -40,8 +42,8 @@ pub use tools::EtcdTools;
 const LIMIT: Duration = Duration::from_secs(3600);
 /// The file that is restored, in the directory of the drill.
 const UPLOAD: &str = "db.snapshot";
-/// Size of the buffer for that file.
-const CHUNK: usize = 1024 * 1024;
+/// What messages call the backup.
+const SNAPSHOT: &str = "the snapshot";
 
 /// The programs of a drill.
 #[derive(Debug)]
@@ -129,20 +131,27 @@ async fn run(
     let mut options = File::options();
     let upload = options.read(true).write(true).create_new(true);
     let upload = upload.open(folder.join(UPLOAD)).map_err(unusable)?;
-    let snapshot = snapshot.try_clone().map_err(unusable)?;
+    let backup = snapshot.try_clone().map_err(unusable)?;
     let sha256 = checked.digest.sha256().map(str::to_owned);
-    let writing = spawn_blocking(move || write_upload(snapshot, sha256, upload));
-    let (upload, expected) = writing.await.map_err(|_| panicked())??;
+    let writing = spawn_blocking(move || write_upload(&backup, sha256.as_deref(), upload));
+    let Upload { store, quiet } = writing.await.map_err(|_| panicked())??;
+
     server::restore(UPLOAD, &plan.tools, folder).await?;
     let server = server::start(&plan.tools, folder).await?;
     let mut restored = begun.elapsed();
-    let mut assertions = assertions::check_all(&server.client, &expected.summary).await;
+
+    let (client, expected) = (&server.client, store.summary());
+    let backup = snapshot.try_clone().map_err(unusable)?;
+    let served = ServedKeys::read(client, backup, quiet, expected.true_revision);
+    let mut assertions = assertions::check_all(client, &checked.summary, expected, served).await?;
+
     let mut kubernetes = None;
     if let Some(program) = &plan.api_server {
         let begun = Instant::now();
         let running = program.start(folder).await?;
         restored += begun.elapsed();
         let has_keys = program.keys.is_some();
+        let upload = store.file().try_clone().map_err(unusable)?;
         let (read, unread) = running.read_objects(upload, has_keys).await?;
         assertions.extend(unread);
         kubernetes = Some(read);
@@ -155,24 +164,24 @@ async fn run(
     })
 }
 
-/// Writes the same file as a restore uploads, and checks it. `sha256` is the digest of the checked snapshot.
-fn write_upload(
-    snapshot: File,
-    sha256: Option<String>,
-    upload: File,
-) -> Result<(File, CheckedSnapshot), Failure> {
-    let quiet = QuietPlan::read(&snapshot, "the snapshot", QuietChoice::default())?;
-    let prepared = new_store(snapshot, Some(quiet), sha256).map_err(|error| unprepared(&error))?;
-    let mut out = BufWriter::with_capacity(CHUNK, &upload);
-    let written = (prepared.write)(&mut out).and_then(|()| out.flush());
-    written.map_err(|error| unprepared(&error))?;
-    drop(out);
-    let checked = check_snapshot(&upload).map_err(|error| unprepared(&error))?;
-    Ok((upload, checked))
+/// The same file as a restore uploads, and the changes in it.
+struct Upload {
+    store: CheckedStore,
+    quiet: QuietPlan,
 }
 
-fn unprepared(error: &dyn std::error::Error) -> Failure {
-    let what = format!("the snapshot cannot be prepared for a restore: {error}");
-    Failure::new(Exit::Data, what)
-        .hint("`talosctl-snapshot-inspect check` shows what is wrong with the snapshot")
+/// `sha256` is the digest of the checked snapshot.
+fn write_upload(snapshot: &File, sha256: Option<&str>, file: File) -> Result<Upload, Failure> {
+    let quiet = QuietPlan::read(snapshot, SNAPSHOT, QuietChoice::default())?;
+    let source = StoreSource {
+        snapshot,
+        sha256,
+        quiet: Some(&quiet),
+    };
+
+    let store = source.write_checked(file).map_err(|error| {
+        let way_out = "check the snapshot with `talosctl-snapshot-inspect check`. If it is intact, a restore with `--keep-revision` uploads it unchanged";
+        store_failure(error, SNAPSHOT, way_out)
+    })?;
+    Ok(Upload { store, quiet })
 }

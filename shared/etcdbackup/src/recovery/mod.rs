@@ -24,6 +24,7 @@ pub mod kubernetes;
 mod local_data;
 pub mod machine_config;
 mod new_cluster;
+mod new_store;
 mod next_command;
 mod observed;
 mod privileges;
@@ -62,6 +63,8 @@ pub use etcd_upgrade::{EtcdStep, EtcdTarget, configured_etcd_image, talos_versio
 pub use etcd_version::parse_minor_version;
 pub use exit_code::exit_of_unknown;
 pub use local_data::{LocalData, LocalLoss, SnapshotVolumes};
+pub use new_store::prepare_store;
+pub(crate) use new_store::{StoreSource, store_failure};
 pub use next_command::{bootstrap_command, guide_command, wipe_command};
 pub use observed::{Observed, Unknown, UnknownCause};
 pub use privileges::{PreviousPrivileges, Privileges};

@@ -48,11 +48,14 @@ fn a_full_etcd_has_good_backups() {
     world.talos.raise_alarm(0, Alarm::Corrupt).unwrap();
     take();
     assert_eq!(code(&inspect(&world, "check")), 1);
+    let drilled = text(&inspect(&world, "drill").stdout);
+    assert!(drilled.contains("CORRUPT"), "{drilled}");
 }
 
 #[test]
 fn an_etcd_with_passwords_has_good_backups() {
-    let etcd = Etcd::start("3.5", &[]);
+    // On a busy machine, a login with the default cost takes longer than etcdctl waits.
+    let etcd = Etcd::start("3.5", &["--bcrypt-cost=4"]);
     etcd.ctl(&["put", "key", "value"]);
     etcd.ctl(&["user", "add", "root:secret"]);
     etcd.ctl(&["auth", "enable"]);

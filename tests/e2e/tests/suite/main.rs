@@ -40,6 +40,7 @@ mod looks;
 mod manifests;
 mod manners;
 mod names;
+mod new_store;
 mod official;
 mod opened;
 mod other_etcd;

@@ -47,7 +47,6 @@ use wait_until_stable::wait_until_stable;
 pub use choose_target::suggested_target;
 pub use observer::BootstrapObserver;
 pub use preflight::needed_space;
-pub(crate) use prepare_upload::new_store;
 pub use request::{BootstrapRequest, BootstrapTimeouts};
 
 /// The result of a restore.

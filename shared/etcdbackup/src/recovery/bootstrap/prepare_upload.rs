@@ -5,15 +5,12 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 
-use tokio::task::spawn_blocking;
-
-use super::super::quiet_restore::QuietPlan;
+use super::super::new_store::prepare_store;
 use super::super::verify_database::copy_and_hash;
 use super::request::BootstrapRequest;
-use crate::backup::{cannot_read, panicked};
-use crate::clock;
-use crate::failure::{Exit, Failure};
-use etcd_snapshot::store_writer::{Decision, StoreWriter, WriteStoreError};
+use crate::backup::cannot_read;
+use crate::failure::Failure;
+use etcd_snapshot::store_check::CheckedStore;
 
 /// Number of bytes at the start of an upload that distinguish it from other snapshots.
 const START: usize = 4096;
@@ -22,7 +19,7 @@ const START: usize = 4096;
 type WriteUpload = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 
 /// An upload that is ready to start.
-pub(crate) struct PreparedUpload {
+pub(super) struct PreparedUpload {
     /// Size in bytes.
     pub(super) bytes: u64,
     /// The first bytes.
@@ -30,50 +27,39 @@ pub(crate) struct PreparedUpload {
     /// The raised revision, unless the snapshot keeps its own.
     pub(super) revision: Option<i64>,
     /// Writes everything.
-    pub(crate) write: WriteUpload,
+    pub(super) write: WriteUpload,
 }
 
 /// Prepares the snapshot for the upload. The whole file is read several times.
 pub(super) async fn prepare_upload(
     request: &BootstrapRequest<'_>,
 ) -> Result<PreparedUpload, Failure> {
-    let name = &request.facts.name;
-    let unreadable = |error| cannot_read(name, &error);
-    let file = request.file.try_clone().map_err(unreadable)?;
-    let (quiet, sha256) = (request.facts.quiet.clone(), request.facts.sha256.clone());
-    if request.keep_revision {
-        return unchanged(file, request.facts.bytes, sha256).map_err(unreadable);
-    }
-    let prepared = spawn_blocking(move || new_store(file, quiet, sha256)).await;
-    prepared.map_err(|_| panicked())?.map_err(|error| {
-        let what = format!("{name} cannot get a higher revision: {error}");
-        Failure::new(Exit::Data, what).hint(
-            "restore the snapshot unchanged with `--keep-revision`, and restart the kubelets and all controllers afterwards",
-        )
+    let facts = request.facts;
+
+    let upload = if request.keep_revision {
+        request
+            .file
+            .try_clone()
+            .and_then(|file| unchanged(file, facts.bytes, facts.sha256.clone()))
+    } else {
+        rewritten(prepare_store(request.file, facts).await?)
+    };
+    upload.map_err(|error| cannot_read(&facts.name, &error))
+}
+
+fn rewritten(store: CheckedStore) -> io::Result<PreparedUpload> {
+    Ok(PreparedUpload {
+        bytes: store.bytes(),
+        start: read_start(store.file(), store.bytes())?,
+        revision: Some(store.summary().true_revision),
+        write: Box::new(move |out: &mut dyn Write| store.copy_to(out)),
     })
 }
 
-/// A new store, with the changes of `quiet`. `sha256` is the digest of the checked snapshot.
-pub(crate) fn new_store(
-    file: File,
-    mut quiet: Option<QuietPlan>,
-    sha256: Option<String>,
-) -> Result<PreparedUpload, WriteStoreError> {
-    let store = StoreWriter::plan(file, clock::now(), |record| match &mut quiet {
-        Some(quiet) => quiet.decide(record),
-        None => Decision::Keep,
-    })?;
-    let mut start = store.first_page();
-    start.truncate(START);
-    Ok(PreparedUpload {
-        bytes: store.bytes(),
-        start,
-        revision: Some(store.revision()),
-        write: Box::new(move |out: &mut dyn Write| {
-            let written = store.write_to(out).map_err(io::Error::other)?;
-            require_same(sha256.as_deref(), &written)
-        }),
-    })
+fn read_start(file: &File, bytes: u64) -> io::Result<Vec<u8>> {
+    let mut start = vec![0; START.min(usize::try_from(bytes).unwrap_or(START))];
+    file.read_exact_at(&mut start, 0)?;
+    Ok(start)
 }
 
 /// Since the check, somebody may have written another snapshot into the file.
@@ -86,11 +72,9 @@ fn require_same(checked: Option<&str>, written: &str) -> io::Result<()> {
 
 /// The file as it is. `sha256` is the digest of the checked file. Talos does not check that of a raw copy.
 fn unchanged(file: File, bytes: u64, sha256: Option<String>) -> io::Result<PreparedUpload> {
-    let mut start = vec![0; START.min(usize::try_from(bytes).unwrap_or(START))];
-    file.read_exact_at(&mut start, 0)?;
     Ok(PreparedUpload {
         bytes,
-        start,
+        start: read_start(&file, bytes)?,
         revision: None,
         write: Box::new(move |out: &mut dyn Write| {
             let written = copy_and_hash(&file, out)?;
@@ -101,8 +85,8 @@ fn unchanged(file: File, bytes: u64, sha256: Option<String>) -> io::Result<Prepa
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::snapshot_facts::SnapshotFacts;
     use super::*;
+    use crate::recovery::{SnapshotFacts, StoreSource};
 
     #[test]
     fn only_the_snapshot_that_was_checked_is_uploaded() {
@@ -113,11 +97,17 @@ mod tests {
         let checked = SnapshotFacts::read(&File::open(path).unwrap(), path).unwrap();
         for (sha256, is_uploaded) in [(checked.sha256, true), (Some("5a".to_owned()), false)] {
             let file = || File::open(path).unwrap();
-            let store = new_store(file(), None, sha256.clone()).unwrap();
-            for upload in [store, unchanged(file(), checked.bytes, sha256).unwrap()] {
-                let written = (upload.write)(&mut io::sink());
-                assert_eq!(written.is_ok(), is_uploaded, "{written:?}");
-            }
+            let source = StoreSource {
+                snapshot: &file(),
+                sha256: sha256.as_deref(),
+                quiet: None,
+            };
+            let store = source.write_checked(tempfile::tempfile().unwrap());
+            assert_eq!(store.is_ok(), is_uploaded, "{:?}", store.err());
+
+            let upload = unchanged(file(), checked.bytes, sha256).unwrap();
+            let written = (upload.write)(&mut io::sink());
+            assert_eq!(written.is_ok(), is_uploaded, "{written:?}");
         }
     }
 }

@@ -7,6 +7,7 @@
 //! after the restore.
 
 mod actors;
+mod audit;
 mod compare_machines;
 mod plan;
 mod sleep;
@@ -14,6 +15,7 @@ mod wake;
 mod webhooks;
 
 pub use actors::is_like;
+pub(crate) use audit::RestoreAudit;
 pub use plan::{QuietChanges, QuietChoice, QuietPlan};
 pub use wake::{Sleeper, find_sleepers, wake_up};
 

@@ -86,7 +86,7 @@ pub struct QuietPlan {
     #[serde(skip)]
     choice: QuietChoice,
     #[serde(skip)]
-    key_format: KeyFormat,
+    pub(super) key_format: KeyFormat,
     #[serde(skip)]
     now: Timestamp,
 }
@@ -99,7 +99,7 @@ enum Step {
 }
 
 /// Kind, namespace and name.
-fn label(kind: &str, namespace: &str, name: &str) -> String {
+pub(super) fn label(kind: &str, namespace: &str, name: &str) -> String {
     format!("{kind} {namespace}/{name}")
 }
 
@@ -199,7 +199,7 @@ impl QuietPlan {
     pub fn decide(&mut self, record: &KeyValue<'_>) -> Decision {
         let object = match self.key_format.parse(record.key) {
             ParsedKey::Object(object) => object,
-            ParsedKey::Other if is_server_lease(record.key) => {
+            ParsedKey::Other if self.is_server_lease(record.key) => {
                 self.changes.old_leases = true;
                 return Decision::LeaveOut;
             }
@@ -230,6 +230,13 @@ impl QuietPlan {
             Step::LeaveOut => Decision::LeaveOut,
             Step::Change => Decision::Replace(fields.store(record.value)),
         }
+    }
+
+    /// Whether the key is the address of an API server. These servers no longer run, and clients would still
+    /// try their addresses.
+    fn is_server_lease(&self, key: &[u8]) -> bool {
+        let folder = self.key_format.folder(key);
+        matches!(folder, Some("masterleases" | "peerserverleases"))
     }
 
     fn decide_node(&mut self, key: &ObjectKey<'_>, node: &mut ObjectFields<'_>) -> Step {
@@ -401,13 +408,4 @@ fn is_owned_by(kind: &str, object: &ObjectFields<'_>) -> bool {
     object
         .texts("metadata.ownerReferences.kind")
         .contains(&kind)
-}
-
-/// Whether the key is the address of an API server. These servers no longer run, and clients would still try
-/// their addresses.
-fn is_server_lease(key: &[u8]) -> bool {
-    let key = String::from_utf8_lossy(key);
-    ["/masterleases/", "/peerserverleases/"]
-        .iter()
-        .any(|folder| key.contains(folder))
 }

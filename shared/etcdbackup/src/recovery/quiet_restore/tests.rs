@@ -7,9 +7,10 @@ use std::ops::ControlFlow;
 use jiff::Timestamp;
 use serde_json::Value as Json;
 
+use super::audit::has_reason;
 use super::sleep::{ASLEEP, RELAXED};
 use super::wake::undo_sleep;
-use super::{QuietChoice, QuietPlan};
+use super::{QuietChoice, QuietPlan, RestoreAudit};
 use crate::failure::Failure;
 use etcd_snapshot::bolt::Database;
 use etcd_snapshot::etcd::KeyValue;
@@ -20,7 +21,7 @@ use etcd_snapshot::store_writer::{Decision, StoreWriter};
 const PROMETHEUS: &str = "/registry/deployments/monitoring/prometheus";
 const WEBHOOK: &str = "/registry/validatingwebhookconfigurations/cert-manager-webhook";
 
-fn fixture() -> Vec<u8> {
+pub(super) fn fixture() -> Vec<u8> {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../../tests/fixtures/before.snap.zst"
@@ -47,7 +48,7 @@ fn changed(key: &str, change: impl Fn(&mut ObjectFields<'_>)) -> Vec<u8> {
     })
 }
 
-fn plan(snapshot: &[u8], gone: &[&str], asleep: &[&str]) -> Result<QuietPlan, Failure> {
+pub(super) fn plan(snapshot: &[u8], gone: &[&str], asleep: &[&str]) -> Result<QuietPlan, Failure> {
     let mut file = tempfile::tempfile().unwrap();
     file.write_all(snapshot).unwrap();
     let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
@@ -82,7 +83,16 @@ struct Restored {
 
 fn restored(snapshot: &[u8], plan: &QuietPlan) -> Restored {
     let mut deciding = plan.clone();
-    let mut after = objects(&written(snapshot, |record| deciding.decide(record)));
+    let mut audit = RestoreAudit::new(Some(plan.clone()));
+    let mut after = objects(&written(snapshot, |record| {
+        let decision = deciding.decide(record);
+        assert!(
+            audit.allows(record, &decision),
+            "{}",
+            record.key.escape_ascii()
+        );
+        decision
+    }));
     assert_eq!(deciding.changes, plan.changes, "the plan was incomplete");
     let mut restored = Restored::default();
     for (key, old) in objects(snapshot) {
@@ -338,11 +348,14 @@ fn volumes_are_detached_from_nodes_that_are_gone() {
     };
     let mut plan = plan(&fixture(), &["worker-1"], &[]).unwrap();
     let mut decide = |value: &[u8]| {
-        plan.decide(&KeyValue {
+        let record = KeyValue {
             key: b"/registry/volumeattachments/csi-1",
             value,
             ..KeyValue::default()
-        })
+        };
+        let decision = plan.decide(&record);
+        assert!(has_reason(&plan, &record, &decision));
+        decision
     };
     let finalizer = field(14, b"external-attacher/csi");
     assert_eq!(decide(&attachment(&finalizer, "worker-2")), Decision::Keep);
