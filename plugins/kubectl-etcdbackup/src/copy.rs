@@ -92,11 +92,10 @@ pub(crate) async fn run(
     let (source, destination) = source_and_destination(&mut copy, kubernetes, &context).await?;
     let now = clock::now();
     let lock = copy.lock.lock().map(|lock| lock.starting_at(now));
-    let identities = copy.stored.keys.identities(false);
-    identities.check()?;
+    let identities = copy.stored.keys.identities()?;
     let options = copy.stored.store.options();
     let destination = Destination::parse(&destination)?;
-    let recipients = Recipients::read(&copy.recipient, &copy.recipients_file, false)?;
+    let recipients = Recipients::read(&copy.recipient, &copy.recipients_file)?;
     let signing = recipients
         .map(|recipients| Signing::load(&copy, recipients, &destination))
         .transpose()?;

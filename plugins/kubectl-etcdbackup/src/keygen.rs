@@ -1,6 +1,6 @@
 //! `keygen`: creates a key pair for encrypted backups.
 
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -40,8 +40,7 @@ pub(crate) fn run(flags: &Keygen, context: &Context) -> Result<Exit, Failure> {
 }
 
 fn read_recipients(file: &Path) -> Result<String, Failure> {
-    let recipients = File::open(file).and_then(recipients_of);
-    recipients.map_err(|error| {
+    recipients_of(file).map_err(|error| {
         let what = format!("cannot read an age identity from `{}`", file.display());
         Failure::caused_by(Exit::Config, what, &error)
             .hint("specify a file that `kubectl etcdbackup keygen -o key.txt` has written")

@@ -1,6 +1,6 @@
 //! `verify`: checks stored backups.
 
-use backup_encryption::{RecipientStanza, Recipients, recipient_lines};
+use backup_encryption::Recipients;
 use backup_store::Store;
 use clap::Args;
 use etcdbackup::backup::MAX_SIZE;
@@ -147,7 +147,7 @@ fn depth(flags: &Verify) -> Result<VerifyDepth, Failure> {
     }
     let drill = is_drill.then(|| flags.drilling.plan()).transpose()?;
     Ok(VerifyDepth::Deep(Box::new(DeepSettings {
-        identities: flags.stored.keys.identities(false),
+        identities: flags.stored.keys.identities()?,
         max_size: flags.max_size.unwrap_or(MAX_SIZE),
         drill,
     })))
@@ -155,17 +155,14 @@ fn depth(flags: &Verify) -> Result<VerifyDepth, Failure> {
 
 /// The recipients that should be able to open the backups, if they were specified.
 fn expected(flags: &Verify) -> Result<Option<ExpectedRecipients>, Failure> {
-    let read = Recipients::read(&flags.recipient, &flags.recipients_file, false)?;
-    Ok(read.map(|recipients| {
-        let lines = recipient_lines(&flags.recipient, &flags.recipients_file);
-        ExpectedRecipients {
-            stanzas: lines
-                .iter()
-                .map(|line| RecipientStanza::for_recipient(line))
-                .collect(),
-            fingerprints: recipients.fingerprints,
-            identities: flags.stored.keys.identities(false),
-        }
+    let Some(recipients) = Recipients::read(&flags.recipient, &flags.recipients_file)? else {
+        return Ok(None);
+    };
+
+    Ok(Some(ExpectedRecipients {
+        stanzas: recipients.stanzas,
+        fingerprints: recipients.fingerprints,
+        identities: flags.stored.keys.identities()?,
     }))
 }
 

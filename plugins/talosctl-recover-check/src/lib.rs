@@ -207,10 +207,6 @@ async fn read_previous(
     context: &Context,
 ) -> Result<Option<PreviousPrivileges>, Failure> {
     if let Some(other) = &cli.against {
-        if other == "-" && cli.file.as_deref() == Some("-") {
-            let what = "only one snapshot can be read from stdin";
-            return Err(Failure::new(Exit::Usage, what).hint("specify a file for the other one"));
-        }
         let other = SnapshotInput::find(other, None, &cli.stored, trust, context).await?;
         return other.previous().await.map(Some);
     }

@@ -138,7 +138,7 @@ impl Guide<'_> {
         object: &Object,
     ) -> Result<SnapshotInput, Failure> {
         let mut stored = self.cli.stored.clone();
-        stored.keys.identity = self.identity.get().cloned().unwrap_or_default();
+        stored.keys = self.identity_flags(false).await?.clone();
         let (url, trust, context) = (&object.url, &self.trust, self.context);
         let reading = SnapshotInput::find_previous(url, &stored, trust, context);
         match self.unless_stopped(reading, "nothing was changed").await? {

@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
-use backup_encryption::Identities;
 use etcdbackup::advice::Command;
 use etcdbackup::backup::{OutputTarget, PullForm};
 use etcdbackup::failure::{Exit, Failure};
 use etcdbackup::recovery::SnapshotAuthor;
 use etcdbackup::signature::{CheckedBackup, StoredBody};
-use etcdbackup_cli::{SnapshotInput, fetch, keep_signature, open_backup};
+use etcdbackup_cli::{IdentityFlags, SnapshotInput, fetch, keep_signature, open_backup};
 
 use crate::Guide;
 use crate::choose::Object;
@@ -29,15 +28,11 @@ impl Guide<'_> {
                 return Ok(input);
             }
         };
-        let identities = Identities {
-            files: self.identity_files(object.name().ends_with(".age")).await?,
-            // The answers of the user come from stdin.
-            ..self.cli.stored.keys.identities(true)
-        };
-        identities.check()?;
-        let keys = identities.files.iter().flat_map(|key| ["-i", key]);
+        let flags = self.identity_flags(object.name().ends_with(".age")).await?;
+        let identities = flags.identities()?;
+        let keys = flags.identity.iter().flat_map(|key| ["-i", key]);
         let pull = Command::new("talosctl-snapshot-pull").arg(&object.url);
-        let plain = identities.allow_unencrypted;
+        let plain = flags.allow_unencrypted;
         let plain = plain.then_some("--allow-unencrypted");
         let pull = pull.args(keys).args(plain).arg("-o").arg(&file);
         self.step("Fetch the backup", &pull);
@@ -113,19 +108,22 @@ impl Guide<'_> {
         Ok(is_used.then_some(input))
     }
 
-    pub(crate) async fn identity_files(&self, is_encrypted: bool) -> Result<Vec<String>, Failure> {
-        if let Some(files) = self.identity.get() {
-            return Ok(files.clone());
+    /// The identity files so far. If a backup `is_encrypted` and there are none, this asks for one.
+    pub(crate) async fn identity_flags(
+        &self,
+        is_encrypted: bool,
+    ) -> Result<&IdentityFlags, Failure> {
+        let specified = &self.cli.stored.keys;
+
+        if is_encrypted && self.keys.get().is_none() {
+            let question = "The backup is encrypted. File with the age identity or ssh key";
+            let file = self.questions.line(question, None).await?;
+            if !file.is_empty() {
+                crate::refuse_stdin(&file)?;
+                self.keys.get_or_init(|| specified.with_file(file));
+            }
         }
-        if !is_encrypted {
-            return Ok(Vec::new());
-        }
-        let question = "The backup is encrypted. File with the age identity or ssh key";
-        let file = self.questions.line(question, None).await?;
-        if file.is_empty() {
-            return Ok(Vec::new());
-        }
-        Ok(self.identity.get_or_init(|| vec![file]).clone())
+        Ok(self.keys.get().unwrap_or(specified))
     }
 }
 

@@ -29,8 +29,8 @@ use etcdbackup::recovery::{
 use etcdbackup_cli::diagnosis::{Assertion, Client, Evidence, Report};
 use etcdbackup_cli::text::command_line;
 use etcdbackup_cli::{
-    CommonFlags, Context, Program, RecoverFlags, RestoreFlags, SnapshotInput, StoredFlags, Trust,
-    WipeFlags, check_role, env, findings, recovery_text, survey_cluster,
+    CommonFlags, Context, IdentityFlags, Program, RecoverFlags, RestoreFlags, SnapshotInput,
+    StoredFlags, Trust, WipeFlags, check_role, env, findings, recovery_text, survey_cluster,
 };
 use talos_client::Talos;
 
@@ -91,7 +91,7 @@ pub(crate) struct Guide<'a> {
     /// Destinations or a file, from the command line or from an answer.
     pub(crate) sources: OnceCell<Vec<String>>,
     /// Identity files from the command line or from an answer.
-    pub(crate) identity: OnceCell<Vec<String>>,
+    pub(crate) keys: OnceCell<IdentityFlags>,
     /// Which signers are accepted.
     pub(crate) trust: Trust,
     /// The snapshot file that is restored.
@@ -137,16 +137,19 @@ async fn run(cli: RecoverGuide, context: Context) -> Result<Exit, Failure> {
         talos: &talos,
         questions,
         sources: OnceCell::new(),
-        identity: OnceCell::new(),
+        keys: OnceCell::new(),
         trust,
         file: OnceCell::new(),
     };
     if !cli.sources.is_empty() {
         guide.sources.get_or_init(|| cli.sources.clone());
     }
-    let identities = &cli.stored.keys.identity;
-    if !identities.is_empty() {
-        guide.identity.get_or_init(|| identities.clone());
+    let keys = &cli.stored.keys;
+    if !keys.identity.is_empty() {
+        keys.identity
+            .iter()
+            .try_for_each(|file| refuse_stdin(file))?;
+        guide.keys.get_or_init(|| keys.clone());
     }
     let done = guide.recover().await;
     done.map_err(|failure| guide.with_next_run(failure))
@@ -377,15 +380,20 @@ impl Guide<'_> {
 
     /// Opens and checks a snapshot file.
     pub(crate) async fn open(&self, file: &str) -> Result<SnapshotInput, Failure> {
-        if file == "-" {
-            return Err(
-                Failure::new(Exit::Usage, "stdin is needed for your answers")
-                    .hint("specify a snapshot file or a destination"),
-            );
-        }
+        refuse_stdin(file)?;
         let opening = SnapshotInput::open(file, &self.trust, self.context);
         self.wait_for("checking the snapshot", opening).await?
     }
+}
+
+pub(crate) fn refuse_stdin(file: &str) -> Result<(), Failure> {
+    if user_input::is_stdin(file.as_ref()) {
+        return Err(
+            Failure::new(Exit::Usage, "stdin is needed for your answers")
+                .hint(format!("specify a file instead of `{file}`")),
+        );
+    }
+    Ok(())
 }
 
 /// The command of a check.

@@ -127,7 +127,7 @@ impl Guide<'_> {
         let sources = self.sources.get().into_iter().flatten();
         for source in sources.filter(|one| one.contains("://")) {
             let mut stored = self.cli.stored.clone();
-            stored.keys.identity = self.identity_files(true).await?;
+            stored.keys = self.identity_flags(true).await?.clone();
             let finding = SnapshotInput::find(source, None, &stored, &self.trust, self.context);
             match self
                 .unless_stopped(Box::pin(finding), "nothing was changed")

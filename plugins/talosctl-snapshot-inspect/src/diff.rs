@@ -9,10 +9,6 @@ use crate::cli::Diff;
 use crate::input::Input;
 
 pub(crate) async fn run(verb: Diff, context: Context) -> Result<Exit, Failure> {
-    if verb.first == "-" && verb.second == "-" {
-        return Err(Failure::new(Exit::Usage, "both snapshots are stdin")
-            .hint("specify a file for one of them"));
-    }
     let first = Input::open(&verb.first, &context).await?;
     let second = Input::open(&verb.second, &context).await?;
     let format = verb.output;

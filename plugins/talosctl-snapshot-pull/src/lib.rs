@@ -73,9 +73,7 @@ async fn run(cli: Pull, context: Context) -> Result<Exit, Failure> {
     if to_stdout {
         context.ui.stdout_takes_bytes()?;
     }
-    let url_from_stdin = cli.url_file.as_deref() == Some(Path::new("-"));
-    let identities = cli.backup.keys.identities(url_from_stdin);
-    identities.check()?;
+    let identities = cli.backup.keys.identities()?;
     let target = if to_stdout {
         OutputTarget::Stdout
     } else {

@@ -79,7 +79,6 @@ async fn run(cli: Push, context: Context) -> Result<Exit, Failure> {
         // `now --direct` uses the same name.
         .or_else(|| cli.talosconfig.context_name())
         .unwrap_or_else(|| last_part(&destinations));
-    let from_stdin = cli.file == "-";
     let raw = if cli.raw {
         check_raw_copy(&cli.file, &context).await?
     } else {
@@ -93,9 +92,9 @@ async fn run(cli: Push, context: Context) -> Result<Exit, Failure> {
             (&cli.talosconfig.selection(), "--context"),
             &context.ui,
         )?,
-        ..cli.publish.publication(destinations, cluster, from_stdin)?
+        ..cli.publish.publication(destinations, cluster)?
     };
-    let mut source: Box<dyn SnapshotSource> = if from_stdin {
+    let mut source: Box<dyn SnapshotSource> = if cli.file == "-" {
         context.ui.stdin_gives_bytes()?;
         Box::new(ReaderSource::new(std::io::stdin(), "stdin"))
     } else {
@@ -119,9 +118,12 @@ async fn check_raw_copy(
     path: &str,
     context: &Context,
 ) -> Result<Option<StructureVerified>, Failure> {
-    if path == "-" {
-        return Err(Failure::new(Exit::Usage, "`--raw` needs a file, not stdin")
-            .hint("specify the copied database with `-f`"));
+    // The copy is read twice: for the check, and for the upload.
+    if path == "-" || user_input::is_stream(path.as_ref()) {
+        return Err(
+            Failure::new(Exit::Usage, "`--raw` needs a file, not stdin or a pipe")
+                .hint("specify the copied database with `-f`"),
+        );
     }
     let proving = prove_raw(path, context.cancel.clone());
     let proof = context.ui.wait_for("checking the copy", proving).await?;

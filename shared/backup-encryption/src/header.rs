@@ -28,7 +28,7 @@ pub struct RecipientStanza {
 
 impl RecipientStanza {
     /// The stanza for a recipient such as `age1…`. For a plugin, the kind is unknown.
-    pub fn for_recipient(line: &str) -> Self {
+    pub(super) fn for_recipient(line: &str) -> Self {
         let mut words = line.split_whitespace();
         let (first, second) = (words.next().unwrap_or_default(), words.next());
         let known = |kind: &str, tag| Self {

@@ -1,16 +1,14 @@
 //! Creates age identities, and prints the recipients of existing ones.
 
-use std::io::{self, BufReader, Read};
+use std::io;
+use std::path::Path;
 
 use age::IdentityFile;
 use age::secrecy::ExposeSecret;
 use age::x25519::Identity;
 use zeroize::Zeroizing;
 
-use super::byte_order_mark::skip_mark;
-
-/// Identity files are small. More than this is not one.
-const IDENTITY_FILE_LIMIT: u64 = 1024 * 1024;
+use super::keys::read_key_file;
 
 /// A new X25519 identity.
 pub struct NewIdentity {
@@ -42,11 +40,11 @@ impl NewIdentity {
 ///
 /// # Errors
 /// The file cannot be read, contains no identity, or one whose plugin has to be asked.
-pub fn recipients_of(identity_file: impl Read) -> io::Result<String> {
-    let mut limited = BufReader::new(identity_file.take(IDENTITY_FILE_LIMIT));
-    skip_mark(&mut limited)?;
+pub fn recipients_of(identity_file: &Path) -> io::Result<String> {
+    let content = read_key_file(identity_file)?;
+
     let mut recipients = Vec::new();
-    IdentityFile::from_buffer(limited)?
+    IdentityFile::from_buffer(content.as_slice())?
         .write_recipients_file(&mut recipients)
         .map_err(|error| io::Error::other(crate::keys::plain(&error.to_string())))?;
     String::from_utf8(recipients).map_err(io::Error::other)
@@ -58,13 +56,18 @@ mod tests {
 
     #[test]
     fn the_recipient_of_a_new_identity_is_found_in_its_file() {
+        let recipients_in = |content: &str| {
+            let file = tempfile::NamedTempFile::new().unwrap();
+            std::fs::write(file.path(), content).unwrap();
+            recipients_of(file.path())
+        };
         let new = NewIdentity::generate();
         let file = new.file("today");
         assert!(file.contains("\nAGE-SECRET-KEY-1"));
-        let recipients = recipients_of(file.as_bytes()).unwrap();
+        let recipients = recipients_in(&file).unwrap();
         assert_eq!(recipients, format!("{}\n", new.recipient));
         let marked = format!("\u{feff}{}", *file);
-        assert_eq!(recipients_of(marked.as_bytes()).unwrap(), recipients);
-        assert!(recipients_of(&b"# nothing\n"[..]).is_err());
+        assert_eq!(recipients_in(&marked).unwrap(), recipients);
+        assert!(recipients_in("# nothing\n").is_err());
     }
 }

@@ -13,7 +13,8 @@ use age::{DecryptError, Decryptor};
 use zstd::zstd_safe::zstd_sys::ZSTD_ErrorCode;
 
 use super::header::HEADER_LIMIT;
-use super::keys::{Identities, IdentityError, plain};
+use super::identities::{Identities, Key};
+use super::keys::plain;
 use super::read_limit::{LimitedContent, LimitedFile};
 
 const AGE: &[u8] = b"age-encryption.org/v1";
@@ -47,9 +48,6 @@ pub enum OpenBackupError {
     /// zstd needs more memory than allowed, because of its option `--long`.
     #[error("the backup needs more than 128 MiB of memory to be decompressed")]
     LongWindow,
-    /// The identities cannot be read.
-    #[error(transparent)]
-    Identities(IdentityError),
 }
 
 impl From<io::Error> for OpenBackupError {
@@ -115,10 +113,9 @@ fn decrypt<'a>(
     stored: impl Read + 'a,
     identities: &Identities,
 ) -> Result<Box<dyn Read + 'a>, OpenBackupError> {
-    if identities.files.is_empty() {
+    if identities.is_empty() {
         return Err(OpenBackupError::NoIdentity);
     }
-    let keys = identities.read().map_err(OpenBackupError::Identities)?;
     let age_error = |error| age_error(error, identities);
     let left = Rc::new(Cell::new(HEADER_LIMIT));
     let file = LimitedFile {
@@ -127,7 +124,7 @@ fn decrypt<'a>(
     };
     let decryptor = Decryptor::new_buffered(ArmoredReader::new(file)).map_err(age_error)?;
     let content = decryptor
-        .decrypt(keys.iter().map(AsRef::as_ref))
+        .decrypt(identities.keys().iter().map(Key::identity))
         .map_err(age_error)?;
     Ok(Box::new(LimitedContent { content, left }))
 }
@@ -136,7 +133,7 @@ fn age_error(error: DecryptError, identities: &Identities) -> OpenBackupError {
     match error {
         DecryptError::NoMatchingKeys => OpenBackupError::WrongIdentity,
         DecryptError::KeyDecryptionFailed => {
-            OpenBackupError::Protected(identities.files.join("`, `"))
+            OpenBackupError::Protected(identities.files().join("`, `"))
         }
         DecryptError::Io(error) => error.into(),
         other => OpenBackupError::Age(plain(&other.to_string())),
@@ -177,11 +174,8 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let text = format!("\u{feff}{}", *new.file("today"));
         std::fs::write(file.path(), text).unwrap();
-        let identities = Identities {
-            files: vec![file.path().display().to_string()],
-            ..Identities::default()
-        };
-        let recipients = Recipients::read(&[new.recipient], &[], false).unwrap();
+        let identities = Identities::read(&[file.path().display().to_string()]).unwrap();
+        let recipients = Recipients::read(&[new.recipient], &[]).unwrap();
         (file, identities, recipients.unwrap())
     }
 

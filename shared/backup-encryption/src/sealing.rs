@@ -8,7 +8,7 @@ use age::stream::StreamWriter;
 use either::Either;
 use zstd::stream::write::Encoder;
 
-use super::keys::Recipients;
+use super::recipients::Recipients;
 
 /// 8 MiB, because databases repeat themselves at such distances. RFC 8878 asks every decompressor to
 /// support this window, so `zstd -d` needs no flag. Long-distance matching would save another 0.5 %, and

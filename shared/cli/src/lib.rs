@@ -28,6 +28,7 @@ mod recover_flags;
 pub mod recovery_text;
 mod salvage_text;
 mod select_backup;
+mod shared_stream;
 mod signals;
 mod snapshot_input;
 mod store_flags;

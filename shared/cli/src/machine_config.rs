@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use zeroize::Zeroizing;
 
 use etcd_snapshot::encryption::{Keyring, parse_encryption_keys};
 use etcdbackup::failure::{Exit, Failure};
@@ -31,7 +30,7 @@ impl KeyFlags {
     }
 }
 
-/// A machine config or secrets bundle. The file is read only once, because it can be a pipe.
+/// A machine config or secrets bundle.
 #[derive(Debug)]
 pub struct ConfigFile {
     /// The name for messages.
@@ -48,11 +47,10 @@ pub(super) fn read_specified(path: Option<&Path>) -> Result<Option<ConfigFile>, 
         return Ok(None);
     };
     let name = format!("file `{}`", path.display());
-    let text = std::fs::read_to_string(path).map_err(|error| {
+    let text = user_input::read_text(path).map_err(|error| {
         Failure::caused_by(Exit::Config, format!("cannot read {name}"), &error)
             .hint("check the path of the machine config or secrets bundle")
     })?;
-    let text = Zeroizing::new(text);
     Ok(Some(ConfigFile {
         keys: parse_encryption_keys(&text, &name)?,
         etcd_image: configured_etcd_image(&text),

@@ -71,8 +71,6 @@ impl SnapshotInput {
         trust: &Trust,
         context: &Context,
     ) -> Result<Self, Failure> {
-        let identities = stored.keys.identities(name == "-");
-        identities.check()?;
         if !is_url(name) {
             if at.is_some() {
                 let what = format!("`--at` needs a destination, but `{name}` is a file");
@@ -80,6 +78,7 @@ impl SnapshotInput {
             }
             return Self::open(name, trust, context).await;
         }
+        let identities = stored.keys.identities()?;
         let selector = BackupSelector {
             source: name,
             at,

@@ -1,6 +1,6 @@
 //! Flags of programs that store or read backups.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use clap::{Args, ValueEnum};
 use jiff::SignedDuration;
@@ -85,8 +85,8 @@ impl RecipientFlags {
     ///
     /// # Errors
     /// There is neither a recipient nor `--no-encrypt`, or both, or a recipient is invalid.
-    pub fn recipients(&self, stdin_is_taken: bool) -> Result<Option<Recipients>, Failure> {
-        let recipients = Recipients::read(&self.recipient, &self.recipients_file, stdin_is_taken)?;
+    pub fn recipients(&self) -> Result<Option<Recipients>, Failure> {
+        let recipients = Recipients::read(&self.recipient, &self.recipients_file)?;
         match (recipients, self.no_encrypt) {
             (Some(_), true) => Err(Failure::new(
                 Exit::Usage,
@@ -116,16 +116,36 @@ pub struct IdentityFlags {
     /// can write to the destination can store unencrypted data there.
     #[arg(long, hide_short_help = true)]
     pub allow_unencrypted: bool,
+    /// Clones share the keys, so that a command asks for each passphrase once.
+    #[arg(skip)]
+    keys: Arc<OnceLock<Identities>>,
 }
 
 impl IdentityFlags {
-    /// Keys for reading backups; stdin may already be in use for something else.
-    pub fn identities(&self, stdin_is_taken: bool) -> Identities {
-        Identities {
-            files: self.identity.clone(),
-            stdin_is_taken,
+    /// The same flags with another identity file.
+    #[must_use]
+    pub fn with_file(&self, file: String) -> Self {
+        Self {
+            identity: vec![file],
             allow_unencrypted: self.allow_unencrypted,
+            keys: Arc::default(),
         }
+    }
+
+    /// The keys for reading backups. The first call reads them.
+    ///
+    /// # Errors
+    /// A file is missing or contains no usable identity.
+    pub fn identities(&self) -> Result<Identities, Failure> {
+        if let Some(identities) = self.keys.get() {
+            return Ok(identities.clone());
+        }
+
+        let mut identities = Identities::read(&self.identity)?;
+        if self.allow_unencrypted {
+            identities = identities.allowing_unencrypted();
+        }
+        Ok(self.keys.get_or_init(|| identities).clone())
     }
 }
 
@@ -221,7 +241,6 @@ impl PublishFlags {
         &self,
         destinations: Vec<Destination>,
         cluster: String,
-        stdin_is_taken: bool,
     ) -> Result<Publication, Failure> {
         check_cluster_name(&cluster)?;
         Ok(Publication {
@@ -229,7 +248,7 @@ impl PublishFlags {
             stores: self.store.options(),
             cluster,
             compression: self.compress.parse()?,
-            recipients: self.recipients.recipients(stdin_is_taken)?.map(Arc::new),
+            recipients: self.recipients.recipients()?.map(Arc::new),
             raw: None,
             low_memory: self.low_memory,
             min_copies: self.min_copies,

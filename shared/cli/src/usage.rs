@@ -8,6 +8,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 
 use super::apply_variables::apply_variables;
 use super::invocation::Invocation;
+use super::shared_stream::refuse_shared_stream;
 use super::text::{WIDTH, columns};
 use etcdbackup::failure::{Exit, Failure};
 
@@ -46,7 +47,10 @@ pub(super) fn parse(command: Command, called: &mut Invocation, arguments: &[OsSt
     match command.try_get_matches_from_mut(arguments) {
         Ok(matches) => {
             called.read_arguments(&command, &matches);
-            Parsed::Matches(matches)
+            match refuse_shared_stream(&command, &matches) {
+                Ok(()) => Parsed::Matches(matches),
+                Err(failure) => Parsed::Invalid(failure),
+            }
         }
         Err(error) => match error.kind() {
             ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => Parsed::Help(error, Exit::Done),

@@ -606,10 +606,7 @@ async fn requests_are_signed_over_their_payload_and_carry_no_newer_checksum() {
     for request in server.log() {
         let unwanted = |name: &str| {
             name.starts_with("x-amz-checksum")
-                || matches!(
-                    name,
-                    "x-amz-trailer" | "x-amz-sdk-checksum-algorithm" | "content-md5"
-                )
+                || matches!(name, "x-amz-trailer" | "x-amz-sdk-checksum-algorithm")
         };
         assert!(!request.header_names().any(unwanted), "{request:?}");
         assert_eq!(request.header("transfer-encoding"), None);

@@ -228,11 +228,18 @@ fn url(host: &str) -> String {
 }
 
 fn read(file: &Path) -> Result<Kubeconfig, KubeconfigError> {
-    if let Err(error) = std::fs::metadata(file) {
-        let file = file.to_owned();
-        return Err(KubeconfigError::Unreadable { file, error });
-    }
-    let read = Kubeconfig::read_from(file);
+    let unreadable = |error| KubeconfigError::Unreadable {
+        file: file.to_owned(),
+        error,
+    };
+
+    let read = if user_input::is_stream(file) {
+        Kubeconfig::from_yaml(&user_input::read_text(file).map_err(unreadable)?)
+    } else {
+        std::fs::metadata(file).map_err(unreadable)?;
+        // This also resolves the paths that are relative to the file.
+        Kubeconfig::read_from(file)
+    };
     let mut read = read.map_err(|_| KubeconfigError::Malformed(file.to_owned()))?;
     // `minikube stop` leaves an empty name, which would hide the context of the next file.
     read.current_context = read.current_context.filter(|name| !name.is_empty());

@@ -141,8 +141,8 @@ fn read(
     selection: &TalosconfigSelection,
 ) -> Result<(PathBuf, Zeroizing<String>), TalosconfigError> {
     let file = find(selection, |name| std::env::var_os(name).map(PathBuf::from))?;
-    match std::fs::read_to_string(&file) {
-        Ok(text) => Ok((file, Zeroizing::new(text))),
+    match user_input::read_text(&file) {
+        Ok(text) => Ok((file, text)),
         Err(error) => Err(TalosconfigError::Unreadable { file, error }),
     }
 }

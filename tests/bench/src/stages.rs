@@ -95,7 +95,7 @@ impl<'a> Bench<'a> {
             .enable_all()
             .build()
             .expect("a runtime");
-        let recipients = Recipients::read(&[live.recipient()], &[], false);
+        let recipients = Recipients::read(&[live.recipient()], &[]);
         let recipients = recipients.expect("a recipient").expect("a recipient");
         Self {
             live,

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use futures::FutureExt;
 use s3s::service::S3ServiceBuilder;
@@ -55,6 +55,17 @@ impl Builder {
     pub fn lockable_bucket(self, name: &str) -> Self {
         let bucket = Bucket {
             lockable: true,
+            ..Bucket::default()
+        };
+        self.with(name, bucket)
+    }
+
+    /// Adds a bucket that locks each new version for `time`, in compliance mode.
+    #[must_use]
+    pub fn bucket_with_default_retention(self, name: &str, time: Duration) -> Self {
+        let bucket = Bucket {
+            lockable: true,
+            default_retention: Some(time),
             ..Bucket::default()
         };
         self.with(name, bucket)

@@ -48,8 +48,7 @@ pub(super) async fn run(get: Get, context: Context) -> Result<Exit, Failure> {
         let what = "a machine config contains every key of the cluster";
         context.ui.stdout_takes_secrets(what)?;
     }
-    let identities = get.stored.keys.identities(false);
-    identities.check()?;
+    let identities = get.stored.keys.identities()?;
     let at = get.at.as_deref().map(parse_time).transpose()?;
     let target = if to_stdout {
         OutputTarget::Stdout

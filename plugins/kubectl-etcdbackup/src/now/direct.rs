@@ -79,7 +79,7 @@ async fn back_up(
     let destinations = destinations.collect::<Result<_, _>>()?;
     let mut publication = Publication {
         signer,
-        ..now.publish.publication(destinations, cluster, false)?
+        ..now.publish.publication(destinations, cluster)?
     };
     if publication.recipients.is_none() {
         context

@@ -7,6 +7,7 @@ use aws_config::environment::EnvironmentVariableRegionProvider;
 use aws_config::meta::region::ProvideRegion;
 use aws_config::profile::region::ProfileFileRegionProvider;
 use aws_config::{BehaviorVersion, Region, SdkConfig, profile};
+use aws_runtime::env_config::file::{EnvConfigFileKind, EnvConfigFiles};
 use aws_sdk_s3::config::retry::RetryConfig;
 use aws_sdk_s3::config::timeout::TimeoutConfig;
 use aws_sdk_s3::config::{
@@ -19,7 +20,7 @@ use url::Url;
 
 use super::bucket::Bucket;
 use super::http_client::HttpClients;
-use super::{credentials, endpoint};
+use super::{aws_files, credentials, endpoint};
 use crate::{ConnectError, RetryPolicy, StoreOptions, error_chain};
 
 /// The default region, which stores without regions expect.
@@ -27,9 +28,10 @@ const DEFAULT_REGION: &str = "us-east-1";
 
 /// A client for one bucket.
 pub(super) async fn bucket(name: &str, options: &StoreOptions) -> Result<Bucket, ConnectError> {
-    check_profile().await?;
-    let region = region(options).await?;
-    let loaded = load(region.clone()).await;
+    let files = aws_files::load()?;
+    check_profile(&files).await?;
+    let region = region(options, &files).await?;
+    let loaded = load(region.clone(), &files).await;
     let endpoint = options.s3_endpoint.clone();
     let endpoint = endpoint.or_else(|| endpoint_in(&loaded));
     let endpoint = endpoint.as_deref().map(endpoint::check_endpoint);
@@ -42,7 +44,7 @@ pub(super) async fn bucket(name: &str, options: &StoreOptions) -> Result<Bucket,
     let region = region.unwrap_or_else(|| Region::from_static(DEFAULT_REGION));
     let bundle = setting(&loaded, "AWS_CA_BUNDLE", "ca_bundle");
     let transport = HttpClients::with_bundle(options, bundle.as_deref())?;
-    let credentials = credentials::find(options, &region, &transport).await?;
+    let credentials = credentials::find(options, &files, &region, &transport).await?;
     let sent = Arc::<AtomicU64>::default();
     let config = configured(&loaded, options, endpoint.as_ref())
         .region(region)
@@ -97,8 +99,8 @@ fn configured(loaded: &SdkConfig, options: &StoreOptions, endpoint: Option<&Url>
 /// Checks the AWS files. The SDK ignores a file that it cannot parse, and an unknown profile if there
 /// are keys elsewhere. It also chooses other sections than `aws`. Then requests would go to AWS instead
 /// of the endpoint in that profile.
-async fn check_profile() -> Result<(), ConnectError> {
-    let profiles = profile::load(&Fs::real(), &Env::real(), &Default::default(), None).await;
+async fn check_profile(files: &EnvConfigFiles) -> Result<(), ConnectError> {
+    let profiles = profile::load(&Fs::real(), &Env::real(), files, None).await;
     let profiles = profiles
         .map_err(|error| ConnectError::AwsConfiguration(error_chain::join_messages(&error)))?;
     let name = profiles.selected_profile();
@@ -127,10 +129,8 @@ async fn check_profile() -> Result<(), ConnectError> {
 
 /// The names of the sections in the config file, which the SDK does not report.
 fn config_sections() -> Vec<String> {
-    let file = std::env::var("AWS_CONFIG_FILE").unwrap_or_else(|_| "~/.aws/config".to_owned());
-    let in_home = file.strip_prefix("~/").zip(std::env::home_dir());
-    let file = in_home.map_or_else(|| file.clone().into(), |(rest, home)| home.join(rest));
-    let text = std::fs::read_to_string(file).unwrap_or_default();
+    let file = aws_files::path(EnvConfigFileKind::Config);
+    let text = user_input::read_text(&file).unwrap_or_default();
     let names = text
         .lines()
         .filter_map(|line| line.strip_prefix('[')?.split_once(']'));
@@ -138,9 +138,10 @@ fn config_sections() -> Vec<String> {
 }
 
 /// Loads profile and environment with the SDK.
-async fn load(region: Option<Region>) -> SdkConfig {
+async fn load(region: Option<Region>, files: &EnvConfigFiles) -> SdkConfig {
     aws_config::defaults(BehaviorVersion::v2026_01_12())
         .region(region)
+        .profile_files(files.clone())
         .no_credentials()
         .load()
         .await
@@ -148,11 +149,17 @@ async fn load(region: Option<Region>) -> SdkConfig {
 
 /// The region from options, environment or profile. Instance metadata is not used, because machines
 /// outside of a cloud would wait for it.
-async fn region(options: &StoreOptions) -> Result<Option<Region>, ConnectError> {
+async fn region(
+    options: &StoreOptions,
+    files: &EnvConfigFiles,
+) -> Result<Option<Region>, ConnectError> {
+    let profile = ProfileFileRegionProvider::builder()
+        .profile_files(files.clone())
+        .build();
     let places = [
         options.s3_region.clone().map(Region::new),
         EnvironmentVariableRegionProvider::new().region().await,
-        ProfileFileRegionProvider::new().region().await,
+        profile.region().await,
     ];
     // A value from a Secret may end with a line break.
     let regions = places.into_iter().flatten();
@@ -168,7 +175,7 @@ async fn region(options: &StoreOptions) -> Result<Option<Region>, ConnectError> 
 
 /// The S3 endpoint that the AWS variables and files configure.
 pub async fn configured_endpoint() -> Option<String> {
-    endpoint_in(&load(None).await)
+    endpoint_in(&load(None, &aws_files::load().ok()?).await)
 }
 
 fn endpoint_in(loaded: &SdkConfig) -> Option<String> {

@@ -13,12 +13,18 @@ use std::time::Duration;
 
 use aws_config::Region;
 use aws_config::credential_process::CredentialProcessProvider;
-use aws_config::default_provider::credentials::DefaultCredentialsChain;
+use aws_config::ecs::EcsCredentialsProvider;
+use aws_config::environment::EnvironmentVariableCredentialsProvider;
 use aws_config::imds;
+use aws_config::imds::credentials::ImdsCredentialsProvider;
+use aws_config::meta::credentials::CredentialsProviderChain;
+use aws_config::profile::ProfileFileCredentialsProvider;
 use aws_config::provider_config::ProviderConfig;
+use aws_config::web_identity_token::WebIdentityTokenCredentialsProvider;
 use aws_credential_types::Credentials as Keys;
 use aws_credential_types::provider::error::CredentialsError;
 use aws_credential_types::provider::{self, ProvideCredentials, SharedCredentialsProvider, future};
+use aws_runtime::env_config::file::EnvConfigFiles;
 use error_text::describe;
 
 use super::attempt_error::{AttemptError, Kind};
@@ -43,13 +49,14 @@ const TOKEN_FILES: [&str; 2] = [
 /// Finds credentials.
 pub(super) async fn find(
     options: &StoreOptions,
+    files: &EnvConfigFiles,
     region: &Region,
     transport: &HttpClients,
 ) -> Result<SharedCredentialsProvider, ConnectError> {
     if let Some(given) = &options.s3_credentials {
         return Ok(SharedCredentialsProvider::new(given.clone()));
     }
-    let mut chain = default_chain(region, transport).await;
+    let mut chain = default_chain(files, region, transport);
     let mut first = ask(&chain).await;
     if first.as_ref().is_err_and(needs_aws_cli) {
         chain = SharedCredentialsProvider::new(CredentialProcessProvider::new(AWS_CLI.to_owned()));
@@ -68,7 +75,12 @@ pub(super) async fn find(
     }
 }
 
-async fn default_chain(region: &Region, transport: &HttpClients) -> SharedCredentialsProvider {
+/// The default chain of the SDK, whose own builder does not accept `files`.
+fn default_chain(
+    files: &EnvConfigFiles,
+    region: &Region,
+    transport: &HttpClients,
+) -> SharedCredentialsProvider {
     let config = ProviderConfig::without_region()
         .with_region(Some(region.clone()))
         .with_http_client(transport.client(&Arc::default()));
@@ -81,10 +93,28 @@ async fn default_chain(region: &Region, transport: &HttpClients) -> SharedCreden
         .operation_timeout(2 * METADATA_CONNECT)
         .max_attempts(1)
         .build();
-    let chain = DefaultCredentialsChain::builder()
-        .region(region.clone())
-        .imds_client(metadata);
-    SharedCredentialsProvider::new(chain.configure(config).build().await)
+
+    let environment = EnvironmentVariableCredentialsProvider::new();
+    let profile = ProfileFileCredentialsProvider::builder()
+        .configure(&config)
+        .profile_files(files.clone())
+        .build();
+    let web_identity = WebIdentityTokenCredentialsProvider::builder()
+        .configure(&config)
+        .build();
+    let container = EcsCredentialsProvider::builder().configure(&config).build();
+    let instance = ImdsCredentialsProvider::builder()
+        .configure(&config)
+        .imds_client(metadata)
+        .build();
+
+    SharedCredentialsProvider::new(
+        CredentialsProviderChain::first_try("Environment", environment)
+            .or_else("Profile", profile)
+            .or_else("WebIdentityToken", web_identity)
+            .or_else("EcsContainer", container)
+            .or_else("Ec2InstanceMetadata", instance),
+    )
 }
 
 async fn ask(chain: &SharedCredentialsProvider) -> provider::Result {

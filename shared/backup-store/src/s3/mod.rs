@@ -6,6 +6,7 @@
 //! Storing a backup only needs write permissions. Deleting old versions needs more.
 
 mod attempt_error;
+mod aws_files;
 mod bucket;
 mod call;
 mod connect;
@@ -92,6 +93,7 @@ impl Store for S3Store {
     async fn put(&self, key: &str, body: Bytes, overwrite: bool) -> Result<(), StoreError> {
         let bucket = &self.bucket;
         let lock = bucket.lock.filter(|_| !overwrite);
+        let checksum = object_lock::md5(&body);
         let call = Call {
             conditional: !overwrite,
             bytes: body.len(),
@@ -104,7 +106,7 @@ impl Store for S3Store {
                 request
                     .set_object_lock_mode(lock.map(object_lock::mode))
                     .set_object_lock_retain_until_date(lock.map(object_lock::until))
-                    .set_content_md5(lock.map(|_| object_lock::md5(&body)))
+                    .content_md5(&checksum)
                     .set_if_none_match(condition)
                     .body(ByteStream::from(body.clone()))
                     .send()

@@ -103,7 +103,7 @@ impl Upload for S3Upload {
             bytes,
             ..self.call(Operation::Part)
         };
-        let checksum = bucket.lock.map(|_| object_lock::md5(&body));
+        let checksum = object_lock::md5(&body);
         let answer = bucket
             .ask(call, || {
                 let number = i32::try_from(number).unwrap_or(i32::MAX);
@@ -112,7 +112,7 @@ impl Upload for S3Upload {
                     .key(&self.key)
                     .upload_id(&self.id)
                     .part_number(number)
-                    .set_content_md5(checksum.clone())
+                    .content_md5(&checksum)
                     .body(ByteStream::from(body.clone()))
                     .send()
             })

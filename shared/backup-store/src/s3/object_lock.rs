@@ -1,7 +1,10 @@
 //! Adds object locks to uploads.
 //!
-//! Requests with a lock need a checksum. Content-MD5 is the only one that all stores with object
-//! lock accept: Backblaze B2 rejects the newer ones, and other stores reject two checksums at once.
+//! An upload needs a checksum if it is locked, also by the default retention of its bucket. A key that
+//! can only write cannot ask for that setting, so every upload has a checksum.
+//!
+//! Content-MD5 is the only one that all stores with object lock accept: Backblaze B2 rejects the newer
+//! ones, and other stores reject two checksums at once.
 
 use aws_sdk_s3::primitives::DateTime;
 use aws_sdk_s3::types::ObjectLockMode;

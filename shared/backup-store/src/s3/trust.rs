@@ -46,7 +46,7 @@ pub(super) fn tls(bundle: Option<&Path>) -> Result<ClientConfig, ConnectError> {
 
 /// The usable certificates in a PEM file. Some CA bundles also contain others.
 fn read_bundle(path: &Path) -> Result<Vec<CertificateDer<'static>>, ConnectError> {
-    let text = std::fs::read(path).map_err(|error| {
+    let text = user_input::read(path).map_err(|error| {
         let (path, reason) = (path.display(), describe(&error));
         ConnectError::CaFile(format!("cannot read CA file `{path}`: {reason}"))
     })?;

@@ -19,7 +19,6 @@ impl From<UnknownCompression> for Failure {
 impl From<RecipientError> for Failure {
     fn from(error: RecipientError) -> Self {
         let hint = match &error {
-            RecipientError::StdinIsTaken => return stdin_is_taken("-R", "recipients"),
             RecipientError::SecretKey => {
                 return Self::new(
                     Exit::Usage,
@@ -29,7 +28,9 @@ impl From<RecipientError> for Failure {
                     "specify the public key instead, which `kubectl etcdbackup keygen -y key.txt` prints. If other users can read your shell history or process list, create a new key",
                 );
             }
-            RecipientError::None(_) => "add an `age1…` or `ssh-ed25519 …` line to the file",
+            RecipientError::None(_) => {
+                "add an `age1…` or `ssh-ed25519 …` line to the file. If it is a pipe, check the command that writes to it"
+            }
             RecipientError::PostQuantum => {
                 "install `age-plugin-pq`, or use a recipient that needs no plugin: `kubectl etcdbackup keygen -o key.txt` creates one"
             }
@@ -58,7 +59,6 @@ impl From<RecipientError> for Failure {
 impl From<IdentityError> for Failure {
     fn from(error: IdentityError) -> Self {
         let hint = match &error {
-            IdentityError::StdinIsTaken => return stdin_is_taken("-i", "identity"),
             IdentityError::OnCommandLine => {
                 return Self::new(
                     Exit::Usage,
@@ -69,6 +69,9 @@ impl From<IdentityError> for Failure {
                 );
             }
             IdentityError::NoFile(_) => "check the path after `-i`",
+            IdentityError::Empty(_) => {
+                "check the file after `-i`. If it is a pipe, check the command that writes to it"
+            }
             IdentityError::Plugin(_) => {
                 "install the plugin on this machine, or specify another identity with `-i`"
             }
@@ -86,21 +89,10 @@ impl From<IdentityError> for Failure {
     }
 }
 
-fn stdin_is_taken(flag: &str, keys: &str) -> Failure {
-    Failure::new(
-        Exit::Usage,
-        format!("`{flag} -` cannot read stdin, because another argument already reads it"),
-    )
-    .hint(format!(
-        "write the {keys} to a file, and specify it: `{flag} FILE`"
-    ))
-}
-
 impl IntoFailure for OpenBackupError {
     fn into_failure(self, name: &str) -> Failure {
         let retry_with = matches!(self, Self::WrongIdentity).then_some(RetryWith::OtherIdentity);
         let (exit, what, hint) = match self {
-            Self::Identities(error) => return error.into(),
             Self::NoIdentity => (
                 Exit::Config,
                 self.to_string(),
@@ -152,8 +144,6 @@ mod tests {
         let errors = [
             Failure::from(RecipientError::SecretKey),
             Failure::from(IdentityError::OnCommandLine),
-            Failure::from(RecipientError::StdinIsTaken),
-            Failure::from(IdentityError::StdinIsTaken),
         ];
         assert!(errors.iter().all(|failure| failure.exit == Exit::Usage));
     }

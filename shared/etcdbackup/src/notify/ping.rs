@@ -14,7 +14,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 
 /// Reads the URL from a file.
 pub(super) fn read_url(file: &Path) -> io::Result<String> {
-    let text = std::fs::read_to_string(file)?;
+    let text = user_input::read_text(file)?;
     Ok(text.trim().trim_end_matches('/').to_owned())
 }
 

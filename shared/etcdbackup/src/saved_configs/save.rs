@@ -280,11 +280,7 @@ mod tests {
             "age1lvyvwawkr0mcnnnncaghunadrqkmuf9e6507x9y920xxpp866cnql7dp2z",
             "age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj",
         ]
-        .map(|text| {
-            Recipients::read(&[text.to_owned()], &[], false)
-                .unwrap()
-                .unwrap()
-        });
+        .map(|text| Recipients::read(&[text.to_owned()], &[]).unwrap().unwrap());
         let nodes = [reading("cp-1", "one"), reading("cp-2", "two")];
         let first = save(&place, &nodes, Some(&old)).await;
         assert_eq!(stored(&first), [true, true], "{:?}", first.errors);

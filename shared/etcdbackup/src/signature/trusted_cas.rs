@@ -139,7 +139,7 @@ fn read(specified: &str) -> Result<TrustedCa, Failure> {
             "specify a PEM file; the `ca` field of a talosconfig is the same certificate in base64",
         )
     };
-    let pem = std::fs::read(file).map_err(|error| unusable(&describe(&error)))?;
+    let pem = user_input::read(file.as_ref()).map_err(|error| unusable(&describe(&error)))?;
     let certificates = certificates(&pem);
     if certificates.is_empty() {
         return Err(unusable(&"it contains no PEM certificate"));

@@ -142,7 +142,7 @@ pub async fn copy_and_sign(
     signer: &Signer,
     mut cancel: Cancel,
 ) -> Result<CopyResult, Failure> {
-    if !copying.identities.files.is_empty() && !copying.dry_run {
+    if !copying.identities.is_empty() && !copying.dry_run {
         let from = copying.from.as_ref();
         let proven = prove_snapshot(from, (&entry.key, backup), &copying.identities);
         cancel.unless_stopped(proven).await??;

@@ -36,7 +36,7 @@ impl CopyVerifier {
     /// Starts the thread. `first` is the first chunk, which must be added too.
     pub(super) fn start(first: &Bytes, identities: &Identities, name: String) -> Self {
         let (chunks, from) = mpsc::channel(CHUNKS);
-        let can_open = !backup_encryption::is_encrypted(first) || !identities.files.is_empty();
+        let can_open = !backup_encryption::is_encrypted(first) || !identities.is_empty();
         let identities = identities.clone();
         let proven = can_open
             .then(|| spawn_blocking(move || prove(ChunkReader::new(from), &name, &identities)));

@@ -182,11 +182,8 @@ async fn verify_deeply(
     let target = OutputTarget::Spool(duplicate(&file, &found.url)?)
         .open()?
         .up_to(deep.max_size);
-    let identities = Identities {
-        // An unencrypted backup is also checked, and is suspicious.
-        allow_unencrypted: true,
-        ..deep.identities.clone()
-    };
+    // An unencrypted backup is also checked, and is suspicious.
+    let identities = deep.identities.clone().allowing_unencrypted();
     let pulled = pull(
         Box::new(body),
         &found.url,

@@ -61,8 +61,7 @@ pub(super) fn compare_recipients(
 
 /// Whether one of the identities can open it. Unknown without identities.
 fn can_open(head: &[u8], key: &str, identities: &Identities) -> Option<bool> {
-    (!identities.files.is_empty())
-        .then(|| backup_encryption::open_backup(head, key, identities).is_ok())
+    (!identities.is_empty()).then(|| backup_encryption::open_backup(head, key, identities).is_ok())
 }
 
 /// How the recipients of a backup compare with the expected ones.

@@ -18,7 +18,7 @@ const PLACE: &str = "s3://backups/prod";
 
 /// A short machine config like those of Talos 1.13. Its secrets are planted, so no program may
 /// print them.
-fn config(world: &World, node: usize) -> String {
+pub(crate) fn config(world: &World, node: usize) -> String {
     let ca = world.talos.authority().identity().unwrap();
     let config = format!(
         "version: v1alpha1\nmachine:\n  type: controlplane\n  token: planted.machine-token-of-all-nodes\n  ca:\n    crt: {}\n    key: {}\n  network:\n    hostname: cp-{}\n  kubelet:\n    image: ghcr.io/siderolabs/kubelet:v1.36.3\ncluster:\n  clusterName: sim\n  secret: planted-cluster-secret-0123456789\n  secretboxEncryptionSecret: planted-secretbox-0123456789abcdef\n",
@@ -43,7 +43,7 @@ pub(crate) fn world() -> World {
     world
 }
 
-fn as_role(world: &World, role: &str) {
+pub(crate) fn as_role(world: &World, role: &str) {
     let config = world.talos.talosconfig(&[role]).unwrap();
     config.write(&world.path("talosconfig")).unwrap();
 }

@@ -91,6 +91,26 @@ fn reports_match_the_goldens() {
 }
 
 #[test]
+fn a_machine_config_from_a_pipe_serves_both_snapshots() {
+    let snapshots = Snapshots::new();
+    let diff = "diff before.snapshot after.snapshot --machine-config";
+    let bundle = std::fs::read(snapshots.folder.path().join("secrets-bundle.yaml")).unwrap();
+    let (reader, mut writer) = std::io::pipe().unwrap();
+    std::io::Write::write_all(&mut writer, &bundle).unwrap();
+    drop(writer);
+
+    let piped = snapshots
+        .command(&format!("{diff} /dev/stdin"))
+        .stdin(reader)
+        .output()
+        .unwrap();
+
+    let from_file = snapshots.inspect(&format!("{diff} secrets-bundle.yaml"));
+    assert_eq!(code(&piped), 1, "{}", text(&piped.stderr));
+    assert_eq!(text(&piped.stdout), text(&from_file.stdout));
+}
+
+#[test]
 fn keys_shows_which_machine_config_fits() {
     let snapshots = Snapshots::new();
     for (config, exit) in [

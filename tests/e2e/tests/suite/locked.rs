@@ -137,8 +137,10 @@ fn object_lock_works_with_a_write_only_key() {
             serde_json::from_slice(&world.s3.object(BUCKET, &manifest).unwrap()).unwrap();
         assert_eq!(manifest["retain_until"], receipt["retain_until"]);
         for request in world.s3.requests() {
-            let stores = request.operation == Operation::UploadPart
-                || (request.operation == Operation::PutObject && request.key == key);
+            let stores = matches!(
+                request.operation,
+                Operation::UploadPart | Operation::PutObject
+            );
             assert_eq!(
                 request.header("content-md5").is_some(),
                 stores,

@@ -40,6 +40,9 @@ fn raw_copies_are_stored_only_on_request_and_stay_marked() {
     let piped =
         world.shell("talosctl-snapshot-push --raw s3://backups/prod -R recipients.txt < db");
     refused(&piped, 2, "needs a file");
+    let substituted = world
+        .shell("talosctl-snapshot-push --raw -f <(cat db) s3://backups/prod -R recipients.txt");
+    refused(&substituted, 2, "needs a file");
     assert!(world.s3.keys(BUCKET, "prod").is_empty());
     let pushed = push(&world, &["--raw", "-f", "db"]);
     ok(&pushed);

@@ -36,14 +36,17 @@ fn operations(requests: &[Request]) -> Vec<Operation> {
 /// Checks that the requests have no headers that simple S3 stores reject.
 fn check_plain(requests: &[Request]) {
     for request in requests {
-        for start in [
-            "x-amz-checksum",
-            "x-amz-sdk-checksum",
-            "x-amz-trailer",
-            "content-md5",
-        ] {
+        for start in ["x-amz-checksum", "x-amz-sdk-checksum", "x-amz-trailer"] {
             assert!(request.headers_like(start).is_empty(), "{request:?}");
         }
+        assert_eq!(
+            request.header("content-md5").is_some(),
+            matches!(
+                request.operation,
+                Operation::PutObject | Operation::UploadPart
+            ),
+            "{request:?}"
+        );
         let signed = request.header("x-amz-content-sha256").unwrap_or_default();
         let empty = request.operation == Operation::AbortMultipartUpload;
         assert!(empty || signed.len() == 64, "an unsigned body: {request:?}");

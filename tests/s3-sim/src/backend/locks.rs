@@ -54,7 +54,12 @@ pub(super) fn legal_hold(version: &Version) -> Option<ObjectLockLegalHoldStatus>
     version.legal_hold.then(on)
 }
 
-/// S3 requires a checksum for requests that set a lock or delete several objects.
+pub(super) fn has_default_retention(backend: &Backend, bucket: &str) -> S3Result<bool> {
+    backend.within(bucket, |bucket| Ok(bucket.default_retention.is_some()))
+}
+
+/// S3 requires a checksum for requests that set a lock or delete several objects. At AWS and B2, the
+/// default retention of a bucket counts as a lock in each upload.
 pub(super) fn check_checksum(headers: &HeaderMap) -> S3Result<()> {
     let carried = headers.keys().any(|name| {
         let name = name.as_str();

@@ -26,7 +26,7 @@ pub(super) async fn put(
         input.object_lock_mode.as_ref().map(ObjectLockMode::as_str),
         input.object_lock_retain_until_date.clone(),
     )?;
-    if locked.is_some() {
+    if locked.is_some() || locks::has_default_retention(backend, &input.bucket)? {
         locks::check_checksum(&request.headers)?;
     }
     let body = received(input.body.take()).await?;

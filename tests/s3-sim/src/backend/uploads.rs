@@ -45,7 +45,7 @@ pub(super) async fn part(
         let upload = bucket.upload(&input.key, &input.upload_id)?;
         Ok(upload.template.retention.is_some())
     })?;
-    if locked {
+    if locked || locks::has_default_retention(backend, &input.bucket)? {
         locks::check_checksum(&request.headers)?;
     }
     let body = received(input.body.take()).await?;

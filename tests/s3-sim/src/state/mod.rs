@@ -6,7 +6,7 @@ mod object;
 mod uploads;
 
 use std::collections::BTreeMap;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use s3s::dto::ETagCondition;
 use s3s::{S3Result, s3_error};
@@ -34,6 +34,8 @@ pub(crate) struct Bucket {
     pub(crate) versioned: bool,
     /// Whether objects can be locked. Enables versioning.
     pub(crate) lockable: bool,
+    /// How long each new version is locked, unless its upload sets a lock.
+    pub(crate) default_retention: Option<Duration>,
     /// Versions of each key, from oldest to newest. Never empty.
     pub(crate) objects: BTreeMap<String, Vec<Version>>,
     /// Open uploads by key and upload ID.
@@ -79,10 +81,11 @@ impl State {
         condition: Option<&ETagCondition>,
         mut version: Version,
     ) -> S3Result<Version> {
-        let (rules, id) = (self.rules, self.next_id());
+        let (rules, id, now) = (self.rules, self.next_id(), self.now());
         let bucket = self.bucket(bucket)?;
         rules.check_condition(condition, bucket.newest(key).is_some())?;
         bucket.check_lock(&version)?;
+        version.retention = version.retention.or(bucket.default_lock(now));
         let keeps = bucket.keeps_versions(rules);
         version.id = if keeps { id } else { NO_VERSION.to_owned() };
         let versions = bucket.objects.entry(key.to_owned()).or_default();
@@ -153,6 +156,13 @@ impl Bucket {
             .get_mut(key)
             .and_then(|versions| versions.iter_mut().find(|version| version.id == id))
             .ok_or_else(|| s3_error!(NoSuchVersion))
+    }
+
+    fn default_lock(&self, now: SystemTime) -> Option<Retention> {
+        self.default_retention.map(|time| Retention {
+            mode: Mode::Compliance,
+            until: now + time,
+        })
     }
 
     fn check_lock(&self, version: &Version) -> S3Result<()> {

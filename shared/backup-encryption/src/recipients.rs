@@ -1,0 +1,226 @@
+//! Reads age recipients.
+
+use std::io::{self, ErrorKind};
+use std::sync::{Mutex, PoisonError};
+
+use age::cli_common::{ReadError, StdinGuard, read_recipients};
+use age::{EncryptError, Encryptor, Recipient};
+use aws_lc_rs::digest::{SHA256, digest};
+use error_text::describe;
+
+use super::header::RecipientStanza;
+use super::keys::{first_line, is_secret_key, plain, read_key_file};
+
+/// How age calls the missing plugin in its error.
+const POST_QUANTUM_PLUGIN: &str = "`age-plugin-pq`";
+
+/// The recipients cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum RecipientError {
+    /// A file contains no recipient.
+    #[error("recipients file `{0}` contains no recipient")]
+    None(String),
+    /// A recipient is a secret key. The error does not contain it.
+    #[error("a recipient is a secret key, not a public key")]
+    SecretKey,
+    /// The plugin for a post-quantum recipient is missing.
+    #[error("the post-quantum recipient `age1pq1…` needs `age-plugin-pq`, which is not on PATH")]
+    PostQuantum,
+    /// Another plugin is missing.
+    #[error("the recipient `age1{kind}1…` needs `{0}`, which is not on PATH", kind = .0.trim_start_matches("age-plugin-"))]
+    Plugin(String),
+    /// A text is not a recipient.
+    #[error("`{0}` is not an age recipient")]
+    Unknown(String),
+    /// A file does not exist.
+    #[error("recipients file `{0}` does not exist")]
+    NoFile(String),
+    /// A line in a file is not a recipient.
+    #[error("line {line} of recipients file `{file}` is not an age recipient")]
+    Line {
+        /// The file.
+        file: String,
+        /// Line number, starting at 1.
+        line: usize,
+    },
+    /// Any other error of age.
+    #[error("cannot use a recipient: {0}")]
+    Refused(String),
+    /// The recipients cannot be used together.
+    #[error("cannot encrypt to these recipients: {0}")]
+    Encryptor(String),
+}
+
+/// The recipients of a backup, who can decrypt it.
+pub struct Recipients {
+    // The recipients are shared between threads, but those of age are not `Sync`.
+    keys: Mutex<Vec<Box<dyn Recipient + Send>>>,
+    /// A short fingerprint of each recipient: the kind, and the first 16 hex digits of its SHA-256.
+    pub fingerprints: Vec<String>,
+    /// The entry of each recipient in an age header.
+    pub stanzas: Vec<RecipientStanza>,
+}
+
+impl Recipients {
+    /// Reads recipients from `texts` and `files`, where `-` is stdin. `None` if both are empty.
+    ///
+    /// # Errors
+    /// A recipient is invalid, a text or file contains none, or a plugin is missing.
+    pub fn read(texts: &[String], files: &[String]) -> Result<Option<Self>, RecipientError> {
+        let mut lines = Vec::new();
+        for text in texts {
+            lines.extend(lines_of_text(text)?);
+        }
+        for file in files {
+            lines.extend(lines_of_file(file)?);
+        }
+        if lines.is_empty() {
+            return Ok(None);
+        }
+
+        // Keys and fingerprints come from the same lines, so a manifest lists only real recipients.
+        let texts = || lines.iter().map(|line| line.text.as_str());
+        let keys = read_recipients(
+            texts().map(str::to_owned).collect(),
+            Vec::new(),
+            Vec::new(),
+            None,
+            &mut StdinGuard::new(true),
+        )
+        .map_err(|error| refused_recipient(error, &lines))?;
+        let recipients = Self {
+            keys: Mutex::new(keys),
+            fingerprints: texts().map(fingerprint).collect(),
+            stanzas: texts().map(RecipientStanza::for_recipient).collect(),
+        };
+
+        // Recipients that age rejects are reported before the snapshot is read.
+        match recipients.encryptor() {
+            Ok(_) => Ok(Some(recipients)),
+            Err(error) => Err(RecipientError::Encryptor(plain(&error.to_string()))),
+        }
+    }
+
+    pub(super) fn encryptor(&self) -> io::Result<Encryptor> {
+        let keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        Encryptor::with_recipients(keys.iter().map(|key| key.as_ref() as &dyn Recipient))
+            .map_err(|error: EncryptError| io::Error::other(plain(&error.to_string())))
+    }
+}
+
+/// A line that should contain one recipient.
+struct Line<'a> {
+    text: String,
+    /// `None` for a recipient that was specified directly.
+    file: Option<&'a str>,
+    number: usize,
+}
+
+/// Splits a text, because age would take further lines for the comment of an SSH key.
+fn lines_of_text(text: &str) -> Result<Vec<Line<'static>>, RecipientError> {
+    if is_secret_key(text) {
+        // The error of age would contain the key.
+        return Err(RecipientError::SecretKey);
+    }
+
+    split_lines(text, None).ok_or_else(|| RecipientError::Unknown(text.to_owned()))
+}
+
+fn lines_of_file(file: &str) -> Result<Vec<Line<'_>>, RecipientError> {
+    let content = read_key_file(file.as_ref()).map_err(|error| match error.kind() {
+        ErrorKind::NotFound => RecipientError::NoFile(file.to_owned()),
+        _ => RecipientError::Refused(format!("cannot read `{file}`: {}", describe(&error))),
+    })?;
+
+    // A pipe is empty if its command has failed. The other recipients do not make up for that.
+    split_lines(&String::from_utf8_lossy(&content), Some(file))
+        .ok_or_else(|| RecipientError::None(file.to_owned()))
+}
+
+/// The lines that are neither empty nor comments. `None` if there are none.
+fn split_lines<'a>(text: &str, file: Option<&'a str>) -> Option<Vec<Line<'a>>> {
+    let lines: Vec<Line<'a>> = text
+        .lines()
+        .zip(1..)
+        .map(|(text, number)| Line {
+            text: text.trim().to_owned(),
+            file,
+            number,
+        })
+        .filter(|line| !line.text.is_empty() && !line.text.starts_with('#'))
+        .collect();
+
+    (!lines.is_empty()).then_some(lines)
+}
+
+fn fingerprint(line: &str) -> String {
+    let kind = if line.starts_with("ssh-") {
+        line.split(' ').next().unwrap_or("ssh")
+    } else {
+        "age"
+    };
+    let hash = hex::encode(digest(&SHA256, line.as_bytes()).as_ref());
+
+    format!("{kind}:{}", &hash[..16])
+}
+
+fn refused_recipient(error: ReadError, lines: &[Line<'_>]) -> RecipientError {
+    let what = first_line(&error);
+
+    match error {
+        ReadError::PluginResolve(_) if what.contains(POST_QUANTUM_PLUGIN) => {
+            RecipientError::PostQuantum
+        }
+        ReadError::PluginResolve(_) => {
+            // The message of age has the name of the program between backticks.
+            RecipientError::Plugin(what.split('`').nth(1).unwrap_or("age-plugin-").to_owned())
+        }
+        ReadError::InvalidRecipient(text) => match lines.iter().find(|line| line.text == text) {
+            // The content is not shown, because the file may contain secrets.
+            Some(Line {
+                file: Some(file),
+                number,
+                ..
+            }) => RecipientError::Line {
+                file: (*file).to_owned(),
+                line: *number,
+            },
+            _ => RecipientError::Unknown(text),
+        },
+        _ => RecipientError::Refused(what),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unknown_recipient_is_named() {
+        let unknown = Recipients::read(&["nonsense".into()], &[]).err().unwrap();
+
+        assert!(matches!(&unknown, RecipientError::Unknown(text) if text == "nonsense"));
+        assert!(Recipients::read(&[String::new()], &[]).is_err());
+        assert!(Recipients::read(&[], &[]).unwrap().is_none());
+    }
+
+    #[test]
+    fn a_recipients_file_may_start_with_a_byte_order_mark() {
+        let recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p";
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), format!("\u{feff}{recipient}\r\n")).unwrap();
+        let path = file.path().display().to_string();
+
+        let read = Recipients::read(&[], &[path]).unwrap().unwrap();
+        let typed = Recipients::read(&[recipient.into()], &[]).unwrap();
+
+        assert_eq!(read.fingerprints, typed.unwrap().fingerprints);
+    }
+
+    #[test]
+    fn a_secret_key_on_the_command_line_is_not_shown() {
+        let refused = Recipients::read(&["AGE-SECRET-KEY-1PLANTED".into()], &[]);
+
+        assert!(matches!(refused, Err(RecipientError::SecretKey)));
+    }
+}
