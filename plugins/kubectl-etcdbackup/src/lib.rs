@@ -12,6 +12,7 @@ mod open;
 mod prune;
 mod report_format;
 mod restore;
+mod retired_cluster;
 mod status;
 mod verify;
 mod wake;

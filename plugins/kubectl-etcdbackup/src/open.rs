@@ -126,7 +126,7 @@ async fn open(
         let name = input.facts.name;
         let database = Database::open(input.file).map_err(|error| error.into_failure(&name))?;
         Snapshot::read_names(database, keyring)
-            .map_err(|finding| Failure::new(Exit::Data, format!("{name} is damaged: {finding}")))
+            .map_err(|finding| Failure::damaged(format!("{name} is damaged: {finding}")))
     });
     let snapshot = snapshot
         .await

@@ -3,6 +3,7 @@
 use backup_encryption::Recipients;
 use backup_store::Store;
 use clap::Args;
+use etcdbackup::advice::Advice;
 use etcdbackup::backup::MAX_SIZE;
 use etcdbackup::catalogue::ObjectName;
 use etcdbackup::clock;
@@ -223,6 +224,13 @@ async fn record(
         let hint = failure.hint.as_ref().map_or("", |hint| &hint.text);
         return Err(format!("{failure}; {hint}"));
     }
+    // Without a signature the result does not count, so the backup would lose its verification.
+    if signer.is_none() && found.verdict != VerifyVerdict::Failed {
+        let is_signed = verify::has_signed_record(store, key).await;
+        if is_signed.map_err(|error| error.to_string())? {
+            return Err("an unsigned result does not replace a signed one".to_owned());
+        }
+    }
     let stored = verify::store_record(store, key, found, signer).await;
     stored.map_err(|error| error.to_string())
 }
@@ -297,23 +305,16 @@ fn details(one: &Verification, all: bool) -> Vec<String> {
 }
 
 /// The next step for a backup that is not good.
-fn next_step(one: &Verification, all: bool) -> Option<&'static str> {
-    let has_unknown_recipients = || {
-        let audit = one.recipients.as_ref();
-        audit.is_some_and(|audit| audit.expected.is_none())
-    };
-    match one.verdict {
-        VerifyVerdict::Good => None,
-        VerifyVerdict::Failed if all => Some("do not rely on this backup"),
-        VerifyVerdict::Failed => Some("do not rely on this backup; `--all` checks the older ones"),
+fn next_step(one: &Verification, all: bool) -> Option<Advice> {
+    let step = match one.verdict {
+        VerifyVerdict::Good => return None,
+        VerifyVerdict::Failed if all => "do not rely on this backup",
+        VerifyVerdict::Failed => "do not rely on this backup; `--all` checks the older ones",
+        _ if one.local_problem.is_some() => return one.local_problem.clone(),
         _ if one.depth == "quick" && one.stored.is_none() => {
-            Some("`--deep -i key.txt` checks the snapshot itself")
+            "`--deep -i key.txt` checks the snapshot itself"
         }
-        // Without the content, only the identity was wrong.
-        _ if one.depth != "header" && one.stored.is_none() => Some(
-            "this backup is encrypted for other keys. Specify the matching identity file with `-i`",
-        ),
-        _ if has_unknown_recipients() => Some("`-i key.txt` shows whether your key opens it"),
-        _ => None,
-    }
+        _ => return None,
+    };
+    Some(step.into())
 }

@@ -6,9 +6,10 @@ use backup_store::Store;
 use etcdbackup::advice::Command;
 use etcdbackup::catalogue::ObjectName;
 use etcdbackup::clock;
-use etcdbackup::failure::{Exit, Failure, RetryWith};
+use etcdbackup::failure::{Exit, Failure};
+use etcdbackup::freshness::{Signing, find_flaw};
 use etcdbackup::signature::TrustedCas;
-use etcdbackup::verify::{StoredRecord, VerifyVerdict, WantedBackups, locate_backups, read_proofs};
+use etcdbackup::verify::{StoredRecord, WantedBackups, locate_backups, read_proofs};
 use etcdbackup_cli::table::table;
 use etcdbackup_cli::text::wrapped;
 use etcdbackup_cli::{SnapshotInput, format};
@@ -106,11 +107,8 @@ impl Guide<'_> {
             next = chosen + 1;
             let input = match self.fetch_backup(object).await {
                 Ok(input) => input,
-                Err(failure) if failure.retry_with == Some(RetryWith::OtherIdentity) => {
-                    return Err(failure);
-                }
                 // An older backup is never used without asking.
-                Err(failure) if failure.exit == Exit::Data && objects.len() > 1 => {
+                Err(failure) if failure.cause.blames_backup() && objects.len() > 1 => {
                     self.context.ui.failure(&failure);
                     continue;
                 }
@@ -234,7 +232,7 @@ impl Guide<'_> {
     }
 }
 
-/// The table rows, and whether the last verification of each backup failed.
+/// The table rows, and whether each backup has a flaw.
 async fn table_rows(objects: &[Object], trusted: &TrustedCas) -> Vec<([String; 6], bool)> {
     let now = clock::now();
     let mut rows = Vec::new();
@@ -243,6 +241,9 @@ async fn table_rows(objects: &[Object], trusted: &TrustedCas) -> Vec<([String; 6
         read_proofs(object.store.as_ref(), place, trusted)
     });
     let proofs = join_all(proofs).await;
+    let oldest_signed = proofs
+        .iter()
+        .rposition(|(backup, _)| backup.signed_manifest().is_some());
     for (index, (object, (backup, kept))) in objects.iter().zip(proofs).enumerate() {
         let unknown = || "-".to_owned();
         let manifest = backup.manifest.as_ref();
@@ -261,10 +262,12 @@ async fn table_rows(objects: &[Object], trusted: &TrustedCas) -> Vec<([String; 6
                 .unwrap_or_else(unknown),
             object.url.clone(),
         ];
-        rows.push((
-            row,
-            kept.is_some_and(|kept| kept.verdict == VerifyVerdict::Failed),
-        ));
+        let signing = match oldest_signed {
+            Some(oldest) if index < oldest => Signing::Required,
+            _ => Signing::Optional,
+        };
+        let flaw = find_flaw(&backup, kept.as_ref(), None, signing);
+        rows.push((row, flaw.is_some()));
     }
     rows
 }

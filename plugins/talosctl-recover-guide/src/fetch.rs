@@ -4,7 +4,7 @@ use std::path::Path;
 
 use etcdbackup::advice::Command;
 use etcdbackup::backup::{OutputTarget, PullForm};
-use etcdbackup::failure::{Exit, Failure};
+use etcdbackup::failure::{Cause, Failure};
 use etcdbackup::recovery::SnapshotAuthor;
 use etcdbackup::signature::{CheckedBackup, StoredBody};
 use etcdbackup_cli::{IdentityFlags, SnapshotInput, fetch, keep_signature, open_backup};
@@ -59,7 +59,7 @@ impl Guide<'_> {
         let reading = CheckedBackup::read(store, &object.key, &self.trust.cas);
         let backup = self.wait_for("reading the signature", reading).await??;
         match self.trust.check(&backup.author, &object.url, true, ui) {
-            Err(refused) if refused.exit == Exit::Data => {
+            Err(refused) if matches!(refused.cause, Cause::BackupUntrusted | Cause::UnknownCa) => {
                 ui.warn(&refused.what);
                 let question = "Anyone may have created this backup. Use it anyway";
                 if !self.questions.yes(question, false).await? {

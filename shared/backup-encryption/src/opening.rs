@@ -39,6 +39,12 @@ pub enum OpenBackupError {
     /// An identity needs a passphrase, which was missing or wrong.
     #[error("identity file `{0}` has a passphrase")]
     Protected(String),
+    /// An identity or its plugin did not work, for example because a hardware key is not plugged in.
+    #[error("the identity or its age plugin failed: {0}")]
+    IdentityFailed(String),
+    /// This machine has too little memory.
+    #[error("there is not enough memory to decompress the backup")]
+    OutOfMemory,
     /// The age header is damaged.
     #[error("the age header is damaged: {0}")]
     Age(String),
@@ -57,6 +63,11 @@ impl From<io::Error> for OpenBackupError {
         let window = ZSTD_ErrorCode::ZSTD_error_frameParameter_windowTooLarge;
         if cause.is_some_and(|cause| cause.is(window)) {
             return Self::LongWindow;
+        }
+        if error.kind() == io::ErrorKind::OutOfMemory
+            || cause.is_some_and(|cause| cause.is(ZSTD_ErrorCode::ZSTD_error_memory_allocation))
+        {
+            return Self::OutOfMemory;
         }
         Self::Io(error)
     }
@@ -116,27 +127,34 @@ fn decrypt<'a>(
     if identities.is_empty() {
         return Err(OpenBackupError::NoIdentity);
     }
-    let age_error = |error| age_error(error, identities);
     let left = Rc::new(Cell::new(HEADER_LIMIT));
     let file = LimitedFile {
         file: stored,
         left: Rc::clone(&left),
     };
-    let decryptor = Decryptor::new_buffered(ArmoredReader::new(file)).map_err(age_error)?;
+    let decryptor = Decryptor::new_buffered(ArmoredReader::new(file)).map_err(header_error)?;
     let content = decryptor
         .decrypt(identities.keys().iter().map(Key::identity))
-        .map_err(age_error)?;
+        .map_err(|error| key_error(error, identities))?;
     Ok(Box::new(LimitedContent { content, left }))
 }
 
-fn age_error(error: DecryptError, identities: &Identities) -> OpenBackupError {
+fn header_error(error: DecryptError) -> OpenBackupError {
+    match error {
+        DecryptError::Io(error) => error.into(),
+        other => OpenBackupError::Age(plain(&other.to_string())),
+    }
+}
+
+/// The header has been read by now, so an I/O error is from the pipe to a plugin.
+fn key_error(error: DecryptError, identities: &Identities) -> OpenBackupError {
     match error {
         DecryptError::NoMatchingKeys => OpenBackupError::WrongIdentity,
         DecryptError::KeyDecryptionFailed => {
             OpenBackupError::Protected(identities.files().join("`, `"))
         }
-        DecryptError::Io(error) => error.into(),
-        other => OpenBackupError::Age(plain(&other.to_string())),
+        DecryptError::InvalidHeader | DecryptError::InvalidMac => header_error(error),
+        other => OpenBackupError::IdentityFailed(plain(&other.to_string())),
     }
 }
 

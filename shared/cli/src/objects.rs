@@ -7,7 +7,7 @@ use etcd_snapshot::bolt::Database;
 use etcd_snapshot::encryption::{Keyring, PlainValue, decrypt_value};
 use etcd_snapshot::finding::Finding;
 use etcd_snapshot::kubernetes::{ObjectVersion, SnapshotObjects};
-use etcdbackup::failure::{Exit, Failure};
+use etcdbackup::failure::Failure;
 use etcdbackup::messages::IntoFailure;
 
 /// An open snapshot.
@@ -62,7 +62,7 @@ impl Snapshot {
 
     /// Creates the failure for a damaged part of the snapshot.
     pub fn damaged(&self, finding: &Finding) -> Failure {
-        Failure::new(Exit::Data, format!("{} is damaged: {finding}", self.name))
+        Failure::damaged(format!("{} is damaged: {finding}", self.name))
             .hint("run `talosctl-snapshot-inspect check` to find all damage")
     }
 }

@@ -140,7 +140,9 @@ async fn newest(
             }
             // The newest file may be too small. Without such files, the next older backup is the newest.
             entries.retain(|entry| entry.kind != EntryKind::Partial);
-            if let (Exit::Data, Ok(next)) = (failure.exit, select(&entries)) {
+            if failure.cause.blames_backup()
+                && let Ok(next) = select(&entries)
+            {
                 let older = catalogue::backups_until(&entries, &next.entry);
                 if let Some(older) = signed_url(store.as_ref(), &entries, older, selector).await {
                     failure = failure.hint(use_older(selector.source, &older, context));
@@ -204,8 +206,8 @@ pub fn parse_time(text: &str) -> Result<Timestamp, Failure> {
     })
 }
 
-/// Adds the next older backup to the hint if the newest one is unusable, but not if only the identity is
-/// wrong. It is never used automatically.
+/// Adds the next older backup to the hint if the newest one is at fault, but not for a problem on this
+/// machine. It is never used automatically.
 pub fn name_older(
     failure: Failure,
     older: Option<&str>,
@@ -213,7 +215,7 @@ pub fn name_older(
     context: &Context,
 ) -> Failure {
     match older {
-        Some(older) if failure.exit == Exit::Data && failure.retry_with.is_none() => {
+        Some(older) if failure.cause.blames_backup() => {
             failure.or_hint(use_older(source, older, context))
         }
         _ => failure,

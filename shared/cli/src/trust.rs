@@ -10,7 +10,7 @@ use error_text::describe;
 use super::{TalosconfigFlags, Ui, env};
 use backup_store::{ObjectBody, Store, StoreError};
 use etcdbackup::catalogue::SizeAndDigest;
-use etcdbackup::failure::{Exit, Failure, RetryWith};
+use etcdbackup::failure::{Cause, Exit, Failure};
 use etcdbackup::recovery::{SnapshotAuthor, SnapshotFacts};
 use etcdbackup::shell::quote_word;
 use etcdbackup::signature::{
@@ -221,10 +221,13 @@ impl Trust {
                 }
                 SignatureError::Invalid(_) => "do not use this backup, because it may be forged",
             };
-            let mut failure = Failure::new(Exit::Data, format!("{name}: {error}")).hint(hint);
-            let is_foreign = matches!(error, SignatureError::NotTrusted(_));
-            failure.retry_with = is_foreign.then_some(RetryWith::OtherCa);
-            return Err(failure);
+            let cause = match error {
+                SignatureError::NotTrusted(_) => Cause::UnknownCa,
+                SignatureError::Missing | SignatureError::Invalid(_) => Cause::BackupUntrusted,
+            };
+            return Err(Failure::new(Exit::Data, format!("{name}: {error}"))
+                .because(cause)
+                .hint(hint));
         }
         if !is_specified {
             let what = "`--allow-unsigned` needs the full URL of one backup";

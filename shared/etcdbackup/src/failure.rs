@@ -95,10 +95,35 @@ impl Exit {
 pub enum RetryWith {
     /// Another control plane node.
     OtherNode,
-    /// Another age identity.
-    OtherIdentity,
-    /// The CA of another cluster.
-    OtherCa,
+}
+
+/// Why something failed. Code decides by this, because one exit code has many causes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    /// The bytes of the backup are damaged, or are not a snapshot.
+    BackupDamaged,
+    /// The backup lacks a valid signature or encryption, so anyone may have stored it.
+    BackupUntrusted,
+    /// The backup contains a database without the digest of a snapshot.
+    RawCopy,
+    /// No CA on this machine has issued the certificate that signed the backup.
+    UnknownCa,
+    /// The identities do not belong to any recipient of the backup.
+    WrongIdentity,
+    /// The backup needs more space or memory than this program allows.
+    OverLimit,
+    /// Anything else. It says nothing about a backup.
+    Other,
+}
+
+impl Cause {
+    /// Whether the backup is the problem, so that an older one can help.
+    pub fn blames_backup(self) -> bool {
+        match self {
+            Self::BackupDamaged | Self::BackupUntrusted | Self::RawCopy => true,
+            Self::UnknownCa | Self::WrongIdentity | Self::OverLimit | Self::Other => false,
+        }
+    }
 }
 
 /// An error with everything that a program prints and returns for it.
@@ -110,6 +135,8 @@ pub struct Failure {
     pub what: String,
     /// The next step.
     pub hint: Option<Advice>,
+    /// Why it failed.
+    pub cause: Cause,
     /// What code may change before it tries again.
     pub retry_with: Option<RetryWith>,
     source: Option<Box<dyn Error + Send + Sync + 'static>>,
@@ -122,9 +149,22 @@ impl Failure {
             exit: exit.into(),
             what: what.into(),
             hint: None,
+            cause: Cause::Other,
             retry_with: None,
             source: None,
         }
+    }
+
+    /// Creates a failure for a backup or snapshot whose bytes are at fault.
+    pub fn damaged(what: impl Into<String>) -> Self {
+        Self::new(Exit::Data, what).because(Cause::BackupDamaged)
+    }
+
+    /// Sets the cause.
+    #[must_use]
+    pub fn because(mut self, cause: Cause) -> Self {
+        self.cause = cause;
+        self
     }
 
     /// Creates a failure whose message ends with the text of an error, such as that of a file.

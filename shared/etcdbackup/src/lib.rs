@@ -10,6 +10,7 @@ pub mod clock;
 pub mod cronjob;
 pub mod drill;
 pub mod failure;
+pub mod freshness;
 mod json;
 pub mod messages;
 pub mod notify;

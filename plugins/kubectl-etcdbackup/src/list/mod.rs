@@ -1,6 +1,7 @@
 //! `list`: lists the backups of destinations, or the drills that tested them.
 
 mod drills;
+mod max_age;
 mod rows;
 mod table;
 
@@ -16,7 +17,8 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use crate::installed;
-use rows::{Row, read, read_signers};
+use max_age::AgeCheck;
+use rows::{Listing, Row, read_signers};
 
 #[derive(Debug, Args)]
 pub(crate) struct List {
@@ -27,6 +29,9 @@ pub(crate) struct List {
     #[arg(long, env = env::CLUSTER_NAME, value_name = "NAME")]
     cluster_name: Option<String>,
     /// Exit with 1 if the newest backup is older: 12h, 2d
+    ///
+    /// Each cluster in each destination needs a recent one. A backup that failed its verification or may be forged does
+    /// not count.
     #[arg(long, value_parser = parse_age, value_name = "AGE")]
     max_age: Option<SignedDuration>,
     /// table, wide, json, yaml or name
@@ -72,20 +77,34 @@ pub(crate) async fn run(
         return drills::print(&list, &context).await;
     }
     let now = clock::now();
+    let age_check = match list.max_age {
+        Some(max_age) => Some(AgeCheck {
+            max_age,
+            now,
+            cluster: list.cluster_name.as_deref(),
+            trusted: list.author.trust()?.cas,
+            context: &context,
+        }),
+        None => None,
+    };
+
     let mut rows = Vec::new();
     let mut exit = Exit::Done;
     for destination in &list.destinations {
-        let reading = read(destination, &list, now, &context.ui);
+        let reading = Listing::read(destination, &list, now, &context.ui);
         let what = format!("listing {destination}");
-        let found = context.wait_for(&what, reading).await??;
-        if found.is_empty() {
+        let listing = context.wait_for(&what, reading).await??;
+        if listing.is_empty() {
             exit = Exit::No;
-        } else if let Some(stale) = list.max_age.and_then(|max_age| stale(&found, max_age, now)) {
-            context.ui.warn(&format!("{destination}: {stale}"));
-            exit = Exit::No;
+        } else if let Some(check) = &age_check {
+            let checking = check.run(destination, listing.store(), &listing.entries);
+            if context.wait_for(&what, checking).await?? != Exit::Done {
+                exit = Exit::No;
+            }
         }
-        rows.extend(found);
+        rows.extend(listing.into_rows());
     }
+
     rows.sort_by_key(|row| std::cmp::Reverse(row.time()));
     if list.signers {
         let trusted = list.author.trust()?.cas;
@@ -104,21 +123,6 @@ pub(crate) async fn run(
         ListFormat::Json | ListFormat::Yaml => print_array(&rows, list.output, ui)?,
     }
     Ok(exit)
-}
-
-/// Why the newest backup of a destination is too old, if it is.
-fn stale(rows: &[Row], max_age: SignedDuration, now: Timestamp) -> Option<String> {
-    let backups = rows
-        .iter()
-        .filter(|row| matches!(row.entry.kind, EntryKind::Snapshot(_)));
-    match backups.filter_map(Row::time).max() {
-        Some(newest) if now.duration_since(newest) <= max_age => None,
-        Some(newest) => Some(format!(
-            "the newest backup is {} old, more than `--max-age` allows",
-            format::age(newest, now)
-        )),
-        None => Some("there is no backup".to_owned()),
-    }
 }
 
 /// Prints the rows as one array, without having all of it in memory.

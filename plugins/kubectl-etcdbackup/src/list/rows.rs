@@ -43,39 +43,63 @@ impl Row {
     }
 }
 
-/// Lists a destination. Files of other clusters and manifests are left out.
-pub(super) async fn read(
-    destination: &str,
-    list: &List,
-    now: Timestamp,
-    ui: &Ui,
-) -> Result<Vec<Row>, Failure> {
-    let destination = Destination::parse(destination)?;
-    let store = backup_store::open_store(&destination, &list.store.options()).await?;
-    let base = store.key_of("");
-    let prefix = base.trim_end_matches('/');
-    let place = Arc::new(Place {
-        destination: destination.to_string(),
-        store: Arc::clone(&store),
-    });
-    let objects = backup_store::list_objects(store.as_ref()).await?;
-    let entries = objects.filter_map(|object| classify(&object, prefix, now));
-    let wanted = entries.filter(|entry| {
-        !matches!(entry.kind, EntryKind::Manifest)
-            && entry.may_belong_to(list.cluster_name.as_deref())
-    });
-    let rows = wanted.map(|entry| Row {
-        entry,
-        place: Arc::clone(&place),
-        signer: None,
-    });
-    let rows: Vec<Row> = rows.collect();
-    if rows.is_empty() {
-        let entries = catalogue::list_entries(store.as_ref(), now).await?;
-        let why = catalogue::explain_absence(&entries);
-        ui.warn(&format!("no backup in {destination}; {why}"));
+/// The files of a destination, without those of other clusters.
+pub(super) struct Listing {
+    place: Arc<Place>,
+    pub(super) entries: Vec<CatalogueEntry>,
+}
+
+impl Listing {
+    /// Lists a destination, and warns if there is nothing to show.
+    pub(super) async fn read(
+        destination: &str,
+        list: &List,
+        now: Timestamp,
+        ui: &Ui,
+    ) -> Result<Self, Failure> {
+        let destination = Destination::parse(destination)?;
+        let store = backup_store::open_store(&destination, &list.store.options()).await?;
+        let base = store.key_of("");
+
+        let entries = backup_store::list_objects(store.as_ref())
+            .await?
+            .filter_map(|object| classify(&object, base.trim_end_matches('/'), now))
+            .filter(|entry| entry.may_belong_to(list.cluster_name.as_deref()))
+            .collect();
+        let place = Arc::new(Place {
+            destination: destination.to_string(),
+            store,
+        });
+        let listing = Self { place, entries };
+
+        if listing.is_empty() {
+            let entries = catalogue::list_entries(listing.store(), now).await?;
+            let why = catalogue::explain_absence(&entries);
+            ui.warn(&format!("no backup in {destination}; {why}"));
+        }
+        Ok(listing)
     }
-    Ok(rows)
+
+    pub(super) fn store(&self) -> &dyn Store {
+        self.place.store.as_ref()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        !self.entries.iter().any(is_shown)
+    }
+
+    pub(super) fn into_rows(self) -> impl Iterator<Item = Row> {
+        let Self { place, entries } = self;
+        entries.into_iter().filter(is_shown).map(move |entry| Row {
+            entry,
+            place: Arc::clone(&place),
+            signer: None,
+        })
+    }
+}
+
+fn is_shown(entry: &CatalogueEntry) -> bool {
+    entry.kind != EntryKind::Manifest
 }
 
 /// Finds out who signed each backup. This takes two small requests for each.

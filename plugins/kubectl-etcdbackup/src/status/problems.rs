@@ -1,6 +1,7 @@
 //! Prints problems, each with the next step.
 
 use etcdbackup::advice::{Advice, Command, page};
+use etcdbackup::freshness::Flaw;
 use etcdbackup::status::{ProblemCause, Status, StatusProblem};
 use etcdbackup_cli::env;
 use etcdbackup_cli::text::{wrapped, wrapped_hint};
@@ -34,6 +35,28 @@ fn unless_set(
     flag.into_iter().filter(move |_| is_needed)
 }
 
+/// The next step for a stale cluster that shares its destination. `now` is not suggested, because the
+/// current context may be that of another cluster.
+fn back_up_or_leave_out(problem: &StatusProblem, status: &Status, store: &[String]) -> Advice {
+    let is_stale = |cluster: &str| {
+        status.stale.iter().any(|stale| {
+            stale.subject == problem.subject && stale.cluster.as_deref() == Some(cluster)
+        })
+    };
+    let fresh = status
+        .destinations
+        .iter()
+        .filter(|found| found.destination == problem.subject)
+        .filter_map(|found| found.shared_cluster())
+        .filter(|cluster| !is_stale(cluster));
+
+    crate::retired_cluster::advice(fresh, |cluster| {
+        Command::new("kubectl etcdbackup status")
+            .args([problem.subject.as_str(), "--cluster-name", cluster])
+            .args(store)
+    })
+}
+
 /// The next step.
 fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Advice> {
     let subject = problem.subject.as_str();
@@ -42,12 +65,21 @@ fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Ad
         &[env::RECIPIENTS, env::RECIPIENTS_FILE],
         ["-R", "recipients.txt"],
     );
+    let cluster = problem
+        .cluster
+        .iter()
+        .flat_map(|cluster| ["--cluster-name", cluster]);
     let back_up = || match status.schedule {
         Some(_) => Command::new("kubectl etcdbackup now"),
         None => {
-            let destinations = status.destinations.iter();
+            let mut destinations: Vec<&str> = status
+                .destinations
+                .iter()
+                .map(|found| found.destination.as_str())
+                .collect();
+            destinations.dedup();
             Command::new("kubectl etcdbackup now --direct")
-                .args(destinations.map(|one| one.destination.as_str()))
+                .args(destinations)
                 .args(recipients.clone())
                 .args(store)
         }
@@ -55,6 +87,7 @@ fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Ad
     let verify = |depth| {
         Command::new("kubectl etcdbackup verify")
             .args([subject, depth])
+            .args(cluster.clone())
             .args(identity.clone())
             .args(store)
     };
@@ -65,17 +98,21 @@ fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Ad
         "run a backup now"
     };
     let (text, command) = match &problem.cause {
+        ProblemCause::NoBackup | ProblemCause::Stale { .. } if problem.cluster.is_some() => {
+            return Some(back_up_or_leave_out(problem, status, store));
+        }
         ProblemCause::NoBackup => {
             let text =
                 format!("check the bucket and the prefix. If they are correct, {first_step}");
             return Some(Advice::new(text, [back_up()]));
         }
         ProblemCause::Stale { .. } => (first_step, back_up()),
-        ProblemCause::Damaged => (
+        ProblemCause::Flawed(Flaw::RawCopy) => (first_step, back_up()),
+        ProblemCause::Flawed(Flaw::Failed | Flaw::WrongSize) => (
             "keep it until you know the cause, and run a new backup",
             back_up(),
         ),
-        ProblemCause::Unsigned(_) => (
+        ProblemCause::Unsigned(_) | ProblemCause::Flawed(Flaw::Unsigned) => (
             "anyone may have made this backup. Run a new one, which is signed",
             back_up(),
         ),
@@ -115,6 +152,7 @@ fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Ad
             "save them",
             Command::new("kubectl etcdbackup configs save")
                 .arg(subject)
+                .args(cluster.clone())
                 .args(recipients.clone())
                 .args(store),
         ),

@@ -47,7 +47,7 @@ fn backups(status: &DestinationStatus, now: Timestamp) -> String {
     let newest = match &status.newest {
         None => format!("none in {}", status.destination),
         Some(newest) => {
-            let age = format::age(newest.data_time(), now);
+            let age = format::age(newest.data_time, now);
             let size = format::format_bytes(newest.bytes);
             let signer = match &newest.signed_by {
                 Some(Ok(role)) => format!(", signed by {role}"),
@@ -63,7 +63,10 @@ fn backups(status: &DestinationStatus, now: Timestamp) -> String {
     if let Some(last) = &status.drilled {
         verified += &format!("; last drill {}", ago(last.at));
     }
-    line("Newest backup", &newest) + &line("Last verified", &verified)
+    let cluster = status
+        .shared_cluster()
+        .map_or_else(String::new, |cluster| line("Cluster", cluster));
+    cluster + &line("Newest backup", &newest) + &line("Last verified", &verified)
 }
 
 fn next_run(schedule: &ScheduleStatus, now: Timestamp) -> String {

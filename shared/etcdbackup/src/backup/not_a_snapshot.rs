@@ -3,7 +3,7 @@
 use super::source::cannot_read;
 use super::source_kind::SourceKind;
 use crate::advice::Advice;
-use crate::failure::{Exit, Failure, RetryWith};
+use crate::failure::{Cause, Exit, Failure, RetryWith};
 use etcd_snapshot::SnapshotError;
 use etcd_snapshot::bolt::OpenDatabaseError;
 
@@ -14,8 +14,17 @@ pub(super) fn not_a_snapshot(name: &str, origin: SourceKind, error: &SnapshotErr
         SourceKind::File => (Exit::Data, "; nothing was stored"),
         SourceKind::Backup => (Exit::Data, ""),
     };
-    let what = format!("{name}: {error}{result}");
-    let mut failure = Failure::new(exit, what).hint(next_step(origin, error));
+    let cause = match (origin, error) {
+        (SourceKind::Node | SourceKind::File, _) => Cause::Other,
+        (SourceKind::Backup, SnapshotError::RawDatabase | SnapshotError::NoDigest) => {
+            Cause::RawCopy
+        }
+        (SourceKind::Backup, _) => Cause::BackupDamaged,
+    };
+
+    let mut failure = Failure::new(exit, format!("{name}: {error}{result}"))
+        .because(cause)
+        .hint(next_step(origin, error));
     failure.retry_with = (origin == SourceKind::Node).then_some(RetryWith::OtherNode);
     failure
 }

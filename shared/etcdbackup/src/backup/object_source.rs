@@ -45,7 +45,7 @@ impl SnapshotSource for ObjectSource {
         let (name, identities) = (self.name(), self.identities.clone());
         let decrypted = worker_thread::spawn(move || {
             backup_encryption::open_backup(ChunkReader::new(from), &name, &identities)
-                .and_then(|snapshot| send_reader(snapshot, &to).map_err(OpenBackupError::Io))
+                .and_then(|snapshot| send_reader(snapshot, &to).map_err(OpenBackupError::from))
                 .map_err(|error| error.into_failure(&name))
         });
         let fetched = send_chunks(self.body.as_mut(), chunks).await;

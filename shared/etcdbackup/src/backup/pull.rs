@@ -185,7 +185,7 @@ fn extract<W: Write>(
     loop {
         let count = snapshot
             .read(&mut buffer)
-            .map_err(|error| closed(OpenBackupError::Io(error)))?;
+            .map_err(|error| closed(error.into()))?;
         if count == 0 {
             break;
         }
@@ -203,7 +203,7 @@ fn extract<W: Write>(
     }
     drop(snapshot);
     // The store checks the whole object at its end, so nothing may be published before that.
-    io::copy(&mut reader, &mut io::sink()).map_err(|error| closed(OpenBackupError::Io(error)))?;
+    io::copy(&mut reader, &mut io::sink()).map_err(|error| closed(error.into()))?;
     verifier.finish().map_err(|error| match error {
         FinishError::Refused(error) => refused(&error),
         FinishError::Io(error) => cannot_write(&error),

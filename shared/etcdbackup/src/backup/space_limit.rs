@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rustix::fs::fstatvfs;
 
-use crate::failure::{Exit, Failure};
+use crate::failure::{Cause, Exit, Failure};
 use crate::units::format_bytes;
 
 /// The space that a snapshot may take.
@@ -24,8 +24,8 @@ impl SpaceLimit {
         if bytes > self.max_size {
             let limit = format_bytes(self.max_size);
             let what = format!("{name}: the snapshot has {size}, more than the limit of {limit}");
-            return Err(Failure::new(Exit::Data, what).hint(
-                "if the cluster's etcd is really that large, fetch the backup with `talosctl-snapshot-pull --max-size SIZE`",
+            return Err(Failure::new(Exit::Data, what).because(Cause::OverLimit).hint(
+                "if the cluster's etcd is really that large, add `--max-size SIZE` to `talosctl-snapshot-pull` or `kubectl etcdbackup verify`",
             ));
         }
         // If the file system does not report its free space, writing fails when it is full.

@@ -175,7 +175,7 @@ fn too_small(newest: &CatalogueEntry, has_older: bool) -> Failure {
         false => "there is no older backup here; check your other destinations",
     };
     let what = format!("the newest backup `{}` {fault}", newest.key);
-    Failure::new(Exit::Data, what).hint(hint)
+    Failure::damaged(what).hint(hint)
 }
 
 /// Explains why a destination has no matching backup, by what it contains instead.

@@ -14,7 +14,7 @@ use kubernetes_client::{ApiServer, KubeError, KubeErrorCause, KubectlOptions, Li
 use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 
-use super::assertions::{Assertion, AssertionOutcome};
+use super::assertions::{Assertion, AssertionOutcome, Culprit};
 use super::objects::{ReadObjects, read_objects};
 use super::process::DrillProcess;
 use super::server::CLIENT_SOCKET;
@@ -175,7 +175,7 @@ impl RunningApiServer {
                 name: "customresourcedefinitions.apiextensions.k8s.io".to_owned(),
                 outcome: AssertionOutcome::Failed,
                 detail: format!("kube-apiserver never becomes ready: {reason}"),
-                // Another version of the server may read them.
+                culprit: Culprit::ApiServer,
                 keys: vec!["/registry/apiextensions.k8s.io/customresourcedefinitions/".to_owned()],
             };
             let read = ReadObjects::start(&self.api).await;

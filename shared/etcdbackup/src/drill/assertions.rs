@@ -43,6 +43,17 @@ impl AssertionOutcome {
     }
 }
 
+/// What is at fault if an assertion fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Culprit {
+    /// etcd has answered, and the restored data is wrong.
+    Backup,
+    /// The temporary etcd has stopped, is too slow, or cannot use its disk.
+    Etcd,
+    /// Another kube-apiserver or machine config may read the objects.
+    ApiServer,
+}
+
 /// An assertion and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Assertion {
@@ -55,6 +66,9 @@ pub struct Assertion {
     /// Keys in etcd of objects that were not read. Another API server or machine config may read them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<String>,
+    /// What is at fault if it has failed.
+    #[serde(skip)]
+    pub culprit: Culprit,
 }
 
 /// Compares a restored etcd with the `backup`. Only revision and hash are those of the new `store`.
@@ -151,13 +165,24 @@ fn judge<T>(
     seen: Result<T, Status>,
     check: impl FnOnce(T) -> Result<String, String>,
 ) -> Assertion {
+    let culprit = match &seen {
+        Err(status) if !is_about_data(status) => Culprit::Etcd,
+        _ => Culprit::Backup,
+    };
+
     let (outcome, detail) = match seen {
         Err(status) if auth && needs_password(&status) => {
             let error = status.message();
             let detail = format!("authentication is enabled in this snapshot: {error}");
             (AssertionOutcome::Skipped, detail)
         }
-        Err(status) => (AssertionOutcome::Failed, status.message().to_owned()),
+        Err(status) => {
+            let detail = format!(
+                "the call to the temporary etcd failed: {}",
+                status.message()
+            );
+            (AssertionOutcome::Failed, detail)
+        }
         Ok(seen) => match check(seen) {
             Ok(detail) => (AssertionOutcome::Ok, detail),
             Err(detail) => (AssertionOutcome::Failed, detail),
@@ -168,7 +193,13 @@ fn judge<T>(
         outcome,
         detail,
         keys: Vec::new(),
+        culprit,
     }
+}
+
+/// etcd has these codes for the alarm CORRUPT, and for a revision that it does not have.
+fn is_about_data(status: &Status) -> bool {
+    matches!(status.code(), Code::DataLoss | Code::OutOfRange)
 }
 
 /// etcd has several codes for a call without a user, depending on the version and the call.
@@ -195,6 +226,18 @@ mod tests {
         let stopped = Err::<u64, _>(Status::unavailable("connection refused"));
         let judged = judge(true, "health", stopped, |_| Ok(String::new()));
         assert_eq!(judged.outcome, AssertionOutcome::Failed);
+    }
+
+    #[test]
+    fn an_etcd_that_does_not_answer_says_nothing_about_the_backup() {
+        for (status, culprit) in [
+            (Status::unavailable("connection refused"), Culprit::Etcd),
+            (Status::cancelled("Timeout expired"), Culprit::Etcd),
+            (Status::data_loss("corrupt cluster"), Culprit::Backup),
+        ] {
+            let judged = judge(false, "write", Err(status), |()| Ok(String::new()));
+            assert_eq!(judged.culprit, culprit, "{}", judged.detail);
+        }
     }
 
     #[test]

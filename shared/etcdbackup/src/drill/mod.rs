@@ -34,7 +34,7 @@ use folder::DrillFolder;
 use served_keys::ServedKeys;
 
 pub use api_server::KubeApiserver;
-pub use assertions::{Assertion, AssertionOutcome, KEYS_ASSERTION};
+pub use assertions::{Assertion, AssertionOutcome, Culprit, KEYS_ASSERTION};
 pub use objects::ReadObjects;
 pub use tools::EtcdTools;
 

@@ -17,7 +17,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 use tokio::task::spawn_blocking;
 
-use super::assertions::{Assertion, AssertionOutcome};
+use super::assertions::{Assertion, AssertionOutcome, Culprit};
 use crate::backup::panicked;
 use crate::failure::Failure;
 use crate::recovery::each_object;
@@ -113,6 +113,7 @@ pub(super) async fn read_objects(
             outcome,
             detail: reason.into_owned(),
             keys: Vec::new(),
+            culprit: Culprit::ApiServer,
         });
         assertion.keys.push(object.etcd_key);
     }

@@ -42,13 +42,16 @@ pub(super) async fn restore(upload: &str, tools: &EtcdTools, folder: &Path) -> R
             break status;
         }
     };
-    if status.success() {
+    if status.success() && folder.join(DATA).is_dir() {
         return Ok(());
     }
+
+    // The file has passed all our checks, so a failure says more about the program or the disk.
     let (program, log) = (tools.etcdutl.display(), process.last_lines());
-    let what = format!("`{program} snapshot restore` refused the snapshot: {log}");
-    Err(Failure::new(Exit::Data, what)
-        .hint("`talosctl-snapshot-inspect check` shows what is wrong with the snapshot"))
+    let what =
+        format!("`{program} snapshot restore` did not restore the snapshot ({status}): {log}");
+    Err(Failure::new(Exit::Config, what)
+        .hint("check the free space in TMPDIR, or specify another etcd with `--etcd PATH`"))
 }
 
 /// Starts etcd with the restored data in `folder`, and waits until it is ready.

@@ -3,7 +3,7 @@
 use std::fs::File;
 
 use super::IntoFailure;
-use crate::failure::{Exit, Failure, RetryWith};
+use crate::failure::{Cause, Exit, Failure};
 use crate::shell::quote_word;
 use backup_encryption::{IdentityError, OpenBackupError, RecipientError, UnknownCompression};
 
@@ -91,7 +91,16 @@ impl From<IdentityError> for Failure {
 
 impl IntoFailure for OpenBackupError {
     fn into_failure(self, name: &str) -> Failure {
-        let retry_with = matches!(self, Self::WrongIdentity).then_some(RetryWith::OtherIdentity);
+        let cause = match &self {
+            Self::Age(_) | Self::Io(_) => Cause::BackupDamaged,
+            Self::Unencrypted => Cause::BackupUntrusted,
+            Self::WrongIdentity => Cause::WrongIdentity,
+            Self::LongWindow => Cause::OverLimit,
+            Self::NoIdentity | Self::Protected(_) | Self::IdentityFailed(_) | Self::OutOfMemory => {
+                Cause::Other
+            }
+        };
+
         let (exit, what, hint) = match self {
             Self::NoIdentity => (
                 Exit::Config,
@@ -118,6 +127,16 @@ impl IntoFailure for OpenBackupError {
                 format!("missing or wrong passphrase for identity file `{file}`"),
                 "run the command again, and enter the passphrase",
             ),
+            Self::IdentityFailed(_) => (
+                Exit::Config,
+                self.to_string(),
+                "check the age plugin and its hardware key, or specify another identity with `-i`",
+            ),
+            Self::OutOfMemory => (
+                Exit::Temporary,
+                self.to_string(),
+                "free some memory, and run the command again",
+            ),
             Self::LongWindow => (
                 Exit::Data,
                 self.to_string(),
@@ -129,9 +148,9 @@ impl IntoFailure for OpenBackupError {
                 "run the command again, in case the file was not read correctly. If it fails again, use an older backup",
             ),
         };
-        let mut failure = Failure::new(exit, format!("{name}: {what}")).hint(hint);
-        failure.retry_with = retry_with;
-        failure
+        Failure::new(exit, format!("{name}: {what}"))
+            .because(cause)
+            .hint(hint)
     }
 }
 

@@ -21,7 +21,7 @@ impl IntoFailure for OpenDatabaseError {
                 ..
             } => {
                 let hint = format!("unpack it with `{program}`");
-                return Failure::new(Exit::Data, format!("{name}: {error}")).hint(hint);
+                return Failure::damaged(format!("{name}: {error}")).hint(hint);
             }
             SnapshotError::Packed { program: None, .. } => {
                 "decrypt the backup first, with `talosctl-snapshot-pull` or with `age -d -i key.txt | zstd -d`"
@@ -30,13 +30,13 @@ impl IntoFailure for OpenDatabaseError {
             SnapshotError::Short { .. } => "download or copy the snapshot again",
             _ => "specify an etcd snapshot, such as the output of `talosctl-snapshot-take`",
         };
-        Failure::new(Exit::Data, format!("{name}: {error}")).hint(hint)
+        Failure::damaged(format!("{name}: {error}")).hint(hint)
     }
 }
 
 impl From<Box<Finding>> for Failure {
     fn from(finding: Box<Finding>) -> Self {
-        Self::new(Exit::Data, format!("the snapshot is damaged: {finding}"))
+        Self::damaged(format!("the snapshot is damaged: {finding}"))
             .hint("use another snapshot. `talosctl-snapshot-inspect check` lists all damage")
     }
 }

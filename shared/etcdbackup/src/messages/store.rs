@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 
 use crate::advice::{Advice, Command};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Cause, Exit, Failure};
 use crate::shell::quote_word;
 use backup_store::{
     ConnectError, DestinationError, LIFECYCLE_RULE_HINT, Leftover, S3ErrorResponse, StoreError,
@@ -58,7 +58,11 @@ impl From<StoreError> for Failure {
             Reason::InvalidKey => "remove empty, `.` and `..` parts from the name".into(),
             Reason::Bug => "please report this bug".into(),
         };
-        Self::new(exit, error.what).hint(hint)
+        let cause = match error.reason {
+            Reason::Altered => Cause::BackupDamaged,
+            _ => Cause::Other,
+        };
+        Self::new(exit, error.what).because(cause).hint(hint)
     }
 }
 

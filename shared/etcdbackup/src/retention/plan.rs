@@ -31,6 +31,8 @@ pub struct PruneLimits {
 pub struct NewestFindings {
     /// Index of the newest backup that was verified and found good.
     pub verified: Option<usize>,
+    /// Index of the newest good backup, if the newest one is not good.
+    pub good: Option<usize>,
     /// Why the newest backup cannot be trusted.
     pub doubt: Option<PruneRefusal>,
     /// Why the names cannot be trusted.
@@ -82,9 +84,12 @@ pub fn plan_prune(
         reasons.insert(KeepReason::MinKeep);
     }
     let verified = findings.verified.and_then(|at| times.get(at));
+    let good = findings.good.and_then(|at| times.get(at));
     for (time, reasons) in distinct.iter().zip(&mut reasons) {
         if Some(time) == verified {
             reasons.insert(KeepReason::NewestVerified);
+        } else if Some(time) == good {
+            reasons.insert(KeepReason::NewestGood);
         }
     }
     let copies = times.chunk_by(|one, next| one == next).zip(reasons);

@@ -49,6 +49,8 @@ impl fmt::Display for KeepRule {
 pub enum KeepReason {
     /// It is the newest verified one.
     NewestVerified,
+    /// All newer ones are damaged or do not count for another reason.
+    NewestGood,
     /// It is one of the newest, which always stay.
     MinKeep,
     /// There was no new backup for more than two intervals. Deleting old ones would leave less and less.
@@ -71,6 +73,7 @@ impl fmt::Display for KeepReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NewestVerified => "newest verified",
+            Self::NewestGood => "newest good",
             Self::MinKeep => "min-keep",
             Self::Stopped => "backups stopped",
             Self::MaxDelete => "max-delete",

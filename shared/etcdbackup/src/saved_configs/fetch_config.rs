@@ -132,7 +132,9 @@ fn decrypt(
     let mut config = Zeroizing::new(Vec::with_capacity(stored.len()));
     let read = backup_encryption::open_backup(stored, &saved.url, identities).and_then(|clear| {
         let mut clear = clear.take(LIMIT as u64 + 1);
-        clear.read_to_end(&mut config).map_err(OpenBackupError::Io)
+        clear
+            .read_to_end(&mut config)
+            .map_err(OpenBackupError::from)
     });
     match read {
         Err(error) => Err(error.into_failure(&saved.url)),

@@ -2,145 +2,167 @@
 //! newest backups.
 
 use futures::future::join_all;
-use jiff::Timestamp;
 
 use super::leftovers;
 use super::model::{DestinationStatus, LastVerification, NewestBackup};
 use super::query::StatusQuery;
 use crate::catalogue::{self, CatalogueEntry, EntryKind};
-use crate::signature::{Author, CheckedBackup};
+use crate::freshness::{DatedBackup, GoodBackup, backups_by_cluster, find_newest_good};
+use crate::signature::{Author, TrustedCas};
 use crate::verify::{
     DrillRecord, StoredRecord, VerifyVerdict, is_drill_record, read_drill, read_proofs_and_error,
 };
 use backup_store::{ConnectError, Destination, Store, StoreError};
 
-/// How many of the newest backups are checked for a signature and a verification, and how many drills.
+/// How many of the newest backups and drills are searched for the last verification.
 const CHECKED: usize = 20;
 /// How many sizes are reported.
 const SIZES: usize = 24;
 
-/// Reads the state of a destination. Parts that cannot be read are in its result.
+/// Reads the state of each cluster in a destination. An empty destination has one state, too. Parts that
+/// cannot be read are in the result.
 ///
 /// # Errors
 /// Its backups cannot be listed.
 pub async fn inspect_destination(
     destination: &Destination,
     query: &StatusQuery<'_>,
-) -> Result<DestinationStatus, ConnectError> {
-    let (cluster, now) = (query.cluster, query.now);
+) -> Result<Vec<DestinationStatus>, ConnectError> {
     let store = backup_store::open_store(destination, query.options).await?;
-    let mut found = Found::default();
-    let base = store.key_of("");
-    let prefix = base.trim_end_matches('/');
-    let mut drills = Vec::new();
-    for object in backup_store::list_objects(store.as_ref()).await? {
-        if let Some(entry) = catalogue::classify(&object, prefix, now) {
-            found.add(entry, cluster);
-        } else if is_drill_record(object.key.strip_prefix(&base).unwrap_or_default(), cluster) {
-            drills.push(object.key);
-        }
-    }
-    found.keep_newest();
-    let snapshots = found.newest;
-    let mut status = DestinationStatus {
+    let listing = Listing::read(store.as_ref(), query).await?;
+    let empty = DestinationStatus {
         destination: destination.to_string(),
-        snapshots: found.snapshots,
-        others: found.others,
-        bytes: found.bytes,
-        sizes: sizes(&snapshots),
-        previous: snapshots.get(1).map(|(_, entry)| store.url_of(&entry.key)),
+        cluster: query.cluster.map(str::to_owned),
+        others: listing.count_others(),
         ..DestinationStatus::default()
     };
-    let newest = snapshots.iter().take(CHECKED);
-    let proofs = newest.map(|(_, entry)| {
-        let place = (entry.key.as_str(), Some(entry.size));
-        read_proofs_and_error(store.as_ref(), place, query.trusted)
-    });
-    let (proofs, errors): (Vec<_>, Vec<_>) = join_all(proofs).await.into_iter().unzip();
-    status.unread_proof = errors.iter().flatten().next().map(ToString::to_string);
-    add_verifications(&mut status, store.as_ref(), &snapshots, proofs);
-    // They are sorted by time.
-    let newest = drills.iter().rev().take(CHECKED);
-    let drills = newest.map(|key| read_drill(store.as_ref(), key, query.trusted));
-    add_drill(&mut status, join_all(drills).await);
-    leftovers::add_uploads(&mut status, store.as_ref(), destination, now).await;
-    leftovers::add_machine_configs(&mut status, destination, query).await;
-    Ok(status)
+
+    let clusters = backups_by_cluster(&listing.entries, query.cluster);
+    let mut statuses = Vec::new();
+    for (cluster, backups) in &clusters {
+        let mut status = DestinationStatus {
+            cluster: Some(cluster.clone()),
+            is_shared: clusters.len() > 1,
+            ..empty.clone()
+        };
+        listing.add_backups(&mut status, backups).await;
+        listing.add_verifications(&mut status, backups).await;
+        statuses.push(status);
+    }
+    if statuses.is_empty() {
+        let mut status = empty;
+        listing.add_verifications(&mut status, &[]).await;
+        statuses.push(status);
+    }
+
+    // Uploads are reported once for the whole destination.
+    if let Some(first) = statuses.first_mut() {
+        leftovers::add_uploads(first, store.as_ref(), destination, query.now).await;
+    }
+    for status in &mut statuses {
+        leftovers::add_machine_configs(status, destination, query).await;
+    }
+    Ok(statuses)
 }
 
-/// Totals of a listing, and its newest backups.
-#[derive(Default)]
-struct Found {
-    snapshots: usize,
-    bytes: u64,
-    others: usize,
-    /// Sorted by [`Found::keep_newest`].
-    newest: Vec<(Timestamp, CatalogueEntry)>,
+/// The files of a destination.
+struct Listing<'a> {
+    store: &'a dyn Store,
+    trusted: &'a TrustedCas,
+    entries: Vec<CatalogueEntry>,
+    /// Names of the records of drills, the oldest first.
+    drills: Vec<String>,
 }
 
-impl Found {
-    fn add(&mut self, entry: CatalogueEntry, cluster: Option<&str>) {
-        match &entry.kind {
-            EntryKind::Snapshot(name) if cluster.is_none_or(|own| own == name.cluster) => {
-                self.snapshots += 1;
-                self.bytes += entry.size;
-                self.newest.push((name.taken_at, entry));
-                if self.newest.len() >= 2 * SIZES {
-                    self.keep_newest();
-                }
+impl<'a> Listing<'a> {
+    async fn read(store: &'a dyn Store, query: &StatusQuery<'a>) -> Result<Self, StoreError> {
+        let base = store.key_of("");
+        let mut listing = Self {
+            store,
+            trusted: query.trusted,
+            entries: Vec::new(),
+            drills: Vec::new(),
+        };
+
+        for object in backup_store::list_objects(store).await? {
+            let name = object.key.strip_prefix(&base).unwrap_or_default();
+            match catalogue::classify(&object, base.trim_end_matches('/'), query.now) {
+                Some(entry) => listing.entries.push(entry),
+                None if is_drill_record(name, None) => listing.drills.push(name.to_owned()),
+                None => {}
             }
-            EntryKind::Snapshot(_) | EntryKind::Manifest => {}
-            _ => self.others += 1,
+        }
+        Ok(listing)
+    }
+
+    fn count_others(&self) -> usize {
+        self.entries
+            .iter()
+            .filter(|entry| !matches!(entry.kind, EntryKind::Snapshot(_) | EntryKind::Manifest))
+            .count()
+    }
+
+    /// Adds the totals and the newest good backup.
+    async fn add_backups(&self, status: &mut DestinationStatus, backups: &[DatedBackup<'_>]) {
+        let sizes = backups.iter().map(|backup| backup.entry.size);
+        status.snapshots = backups.len();
+        status.bytes = sizes.clone().sum();
+        status.sizes = sizes.take(SIZES).rev().collect();
+        status.previous = backups
+            .get(1)
+            .map(|backup| self.store.url_of(&backup.entry.key));
+
+        let newest = find_newest_good(self.store, &self.entries, backups, self.trusted).await;
+        status.newest = newest.backup.map(|good| self.describe(good));
+        status.bad = newest.flawed;
+        status.unread_proof = newest.unread.map(|error| error.to_string());
+    }
+
+    fn describe(&self, good: GoodBackup<'_>) -> NewestBackup {
+        let data_time = good.data_time();
+        let manifest = good.checked.manifest;
+        NewestBackup {
+            url: self.store.url_of(&good.listed.entry.key),
+            taken_at: good.listed.taken_at,
+            content_at: good.content_at,
+            data_time,
+            bytes: good.listed.entry.size,
+            encrypted: manifest.as_ref().map(|manifest| manifest.encrypted),
+            recipients: manifest.map_or_else(Vec::new, |manifest| manifest.recipients),
+            signed_by: match good.checked.author {
+                Author::Signed(by) => Some(Ok(by.role())),
+                Author::Unproven(error) => Some(Err(error)),
+                Author::NotChecked => None,
+            },
         }
     }
 
-    /// Sorts them, newest first, and drops those that are not needed.
-    fn keep_newest(&mut self) {
-        self.newest
-            .sort_by(|(left, a), (right, b)| (right, &b.key).cmp(&(left, &a.key)));
-        self.newest.truncate(SIZES.max(CHECKED + 1));
-    }
-}
-
-fn sizes(snapshots: &[(Timestamp, CatalogueEntry)]) -> Vec<u64> {
-    let last = snapshots.iter().take(SIZES).rev();
-    last.map(|(_, entry)| entry.size).collect()
-}
-
-/// Selects the newest backup that did not fail a verification, and adds the last verifications.
-fn add_verifications(
-    status: &mut DestinationStatus,
-    store: &dyn Store,
-    snapshots: &[(Timestamp, CatalogueEntry)],
-    proofs: Vec<(CheckedBackup, Option<StoredRecord>)>,
-) {
-    let mut proofs = proofs.into_iter();
-    for (taken_at, entry) in snapshots {
-        let (backup, kept) = proofs.next().unwrap_or_default();
-        let kept = kept.as_ref();
-        if kept.is_some_and(|kept| kept.verdict == VerifyVerdict::Failed) && status.newest.is_none()
-        {
-            status.bad.push(store.url_of(&entry.key));
-        } else if status.newest.is_none() {
-            status.newest = Some(NewestBackup {
-                url: store.url_of(&entry.key),
-                taken_at: *taken_at,
-                content_at: kept.and_then(|kept| kept.content_at),
-                bytes: entry.size,
-                encrypted: backup.manifest.as_ref().map(|manifest| manifest.encrypted),
-                recipients: backup
-                    .manifest
-                    .map_or_else(Vec::new, |manifest| manifest.recipients),
-                signed_by: match backup.author {
-                    Author::Signed(by) => Some(Ok(by.role())),
-                    Author::Unproven(error) => Some(Err(error)),
-                    Author::NotChecked => None,
-                },
-            });
+    /// Adds the last deep verification and the last good drill.
+    async fn add_verifications(&self, status: &mut DestinationStatus, backups: &[DatedBackup<'_>]) {
+        let proofs = backups.iter().take(CHECKED).map(|backup| {
+            let place = (backup.entry.key.as_str(), Some(backup.entry.size));
+            read_proofs_and_error(self.store, place, self.trusted)
+        });
+        for ((_, record), error) in join_all(proofs).await {
+            if let Some(error) = error {
+                status.unread_proof.get_or_insert(error.to_string());
+            }
+            if let Some(record) = record
+                && matches!(record.depth.as_str(), "deep" | "drill")
+            {
+                keep_later(&mut status.verified, last_verification(&record));
+            }
         }
-        if let Some(kept) = kept.filter(|kept| matches!(kept.depth.as_str(), "deep" | "drill")) {
-            keep_later(&mut status.verified, last_verification(kept));
-        }
+
+        let drills = self
+            .drills
+            .iter()
+            .rev()
+            .filter(|name| is_drill_record(name, status.cluster.as_deref()))
+            .take(CHECKED)
+            .map(async |name| read_drill(self.store, &self.store.key_of(name), self.trusted).await);
+        let drills = join_all(drills).await;
+        add_drill(status, drills);
     }
 }
 

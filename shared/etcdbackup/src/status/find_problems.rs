@@ -18,6 +18,8 @@ const CERTIFICATE_DAYS: i64 = 14;
 const RUN_SECONDS: i64 = 3600;
 /// A backup is suspiciously small if the median of the others is this many times larger.
 const SHRUNK: u64 = 2;
+/// Most backups that get a warning of their own. Somebody may have stored thousands of forged ones.
+const NAMED_BACKUPS: usize = 20;
 
 /// Fills in the problems. `limit` is the highest age of a backup; the default is two intervals of
 /// the schedule, or a day.
@@ -41,7 +43,7 @@ fn stale(status: &DestinationStatus, limit: i64, now: Timestamp) -> Option<Statu
     let cause = match &status.newest {
         None => ProblemCause::NoBackup,
         Some(newest) => {
-            let age = seconds_since(newest.data_time(), now);
+            let age = seconds_since(newest.data_time, now);
             if age <= limit {
                 return None;
             }
@@ -51,7 +53,7 @@ fn stale(status: &DestinationStatus, limit: i64, now: Timestamp) -> Option<Statu
             }
         }
     };
-    Some(StatusProblem::new(&status.destination, cause))
+    Some(status.problem(cause))
 }
 
 fn other_problems(status: &Status, now: Timestamp) -> Vec<StatusProblem> {
@@ -125,20 +127,21 @@ fn destination_problems(status: &DestinationStatus, now: Timestamp) -> Vec<Statu
     if status.machine_configs == Some(0) {
         causes.push(ProblemCause::NoMachineConfigs);
     }
-    let causes = causes.into_iter();
-    problems.extend(causes.map(|cause| StatusProblem::new(&status.destination, cause)));
+    problems.extend(causes.into_iter().map(|cause| status.problem(cause)));
     problems
 }
 
 /// The problems of single backups.
 fn backup_problems(status: &DestinationStatus) -> Vec<StatusProblem> {
-    let damaged = status.bad.iter();
-    let mut problems: Vec<StatusProblem> = damaged
-        .map(|url| StatusProblem::new(url, ProblemCause::Damaged))
+    let mut problems: Vec<StatusProblem> = status
+        .bad
+        .iter()
+        .take(NAMED_BACKUPS)
+        .map(|bad| StatusProblem::new(&bad.url, ProblemCause::Flawed(bad.flaw)))
         .collect();
     if let Some(last) = &status.verified {
         let url = format!("{}/{}", status.destination, last.object);
-        if last.verdict != VerifyVerdict::Good && !status.bad.contains(&url) {
+        if last.verdict != VerifyVerdict::Good && !status.bad.iter().any(|bad| bad.url == url) {
             problems.push(StatusProblem::new(
                 url,
                 ProblemCause::Doubtful(last.verdict, last.depth.clone()),
@@ -186,6 +189,7 @@ fn seconds_since(start: Timestamp, end: Timestamp) -> i64 {
 mod tests {
     use super::super::model::{NewestBackup, OpenUpload, ScheduleStatus, TalosAccess};
     use super::*;
+    use crate::freshness::{Flaw, FlawedBackup};
     use crate::signature::SignatureError;
 
     const NOW: &str = "2026-01-10T12:00:00Z";
@@ -204,6 +208,7 @@ mod tests {
                 url: "s3://b/p/o".to_owned(),
                 taken_at: taken_at.parse().unwrap(),
                 content_at: None,
+                data_time: taken_at.parse().unwrap(),
                 bytes: 9,
                 encrypted: Some(true),
                 recipients: Vec::new(),
@@ -268,7 +273,7 @@ mod tests {
     fn old_data_in_a_new_object_is_stale() {
         let mut old = destination("2026-01-10T11:59:00Z");
         let newest = old.newest.as_mut().unwrap();
-        newest.content_at = Some("2026-01-07T00:00:00Z".parse().unwrap());
+        newest.data_time = "2026-01-07T00:00:00Z".parse().unwrap();
         let judged = judged(status(old), None);
         assert!(
             judged.stale[0].to_string().contains("3d12h old"),
@@ -311,7 +316,10 @@ mod tests {
     #[test]
     fn every_problem_names_its_subject() {
         let mut odd = destination(NOW);
-        odd.bad = vec!["s3://b/p/bad".to_owned()];
+        odd.bad = vec![FlawedBackup {
+            url: "s3://b/p/bad".to_owned(),
+            flaw: Flaw::Failed,
+        }];
         odd.drilled = None;
         odd.sizes = vec![100, 110, 120, 40];
         odd.previous = Some("s3://b/p/older".to_owned());

@@ -61,9 +61,13 @@ pub(super) async fn add_machine_configs(
 ) {
     match saved_configs::list_saved(destination, query.options, query.now).await {
         Ok(listing) => {
-            let own = listing.configs.iter();
-            let own = own.filter(|one| query.cluster.is_none_or(|name| name == one.name.cluster));
-            status.machine_configs = Some(own.count());
+            let cluster = status.shared_cluster().or(query.cluster);
+            let own = listing
+                .configs
+                .iter()
+                .filter(|config| cluster.is_none_or(|name| name == config.name.cluster))
+                .count();
+            status.machine_configs = Some(own);
         }
         Err(error) => {
             let cause = ProblemCause::unreadable(&format!("saved machine configs: {error}"));

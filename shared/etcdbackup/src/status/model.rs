@@ -4,8 +4,9 @@ use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 use serde_json::Value;
 
-use super::problem::StatusProblem;
+use super::problem::{ProblemCause, StatusProblem};
 use crate::cronjob::JobRun;
+use crate::freshness::FlawedBackup;
 use crate::signature::SignatureError;
 use crate::verify::VerifyVerdict;
 
@@ -22,7 +23,7 @@ pub struct Status {
     /// The S3 endpoint, if it comes from the CronJob.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub s3_endpoint: Option<String>,
-    /// The destinations of the backups.
+    /// The destinations of the backups. One that several clusters share appears once for each.
     pub destinations: Vec<DestinationStatus>,
     /// The talosconfig.
     pub talos: Option<TalosAccess>,
@@ -65,19 +66,24 @@ pub struct ScheduleStatus {
     pub interval_seconds: Option<i64>,
 }
 
-/// The backups of one destination.
+/// The backups of one cluster in one destination.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DestinationStatus {
     /// The destination, as the user writes it.
     pub destination: String,
+    /// None: the destination has no backups, and no cluster was specified.
+    pub cluster: Option<String>,
+    /// Whether other clusters of this destination are judged, too.
+    #[serde(skip)]
+    pub is_shared: bool,
     /// Number of backups.
     pub snapshots: usize,
     /// Number of other objects: partial, foreign, undated, dated in the future.
     pub others: usize,
     /// Stored bytes of all backups.
     pub bytes: u64,
-    /// The newest backup, without those that failed a verification.
+    /// The newest good backup, as [`crate::freshness`] defines it.
     pub newest: Option<NewestBackup>,
     /// Full URL of the second newest backup.
     pub previous: Option<String>,
@@ -87,8 +93,9 @@ pub struct DestinationStatus {
     pub verified: Option<LastVerification>,
     /// The last good drill.
     pub drilled: Option<LastVerification>,
-    /// Backups newer than `newest` that failed a verification.
-    pub bad: Vec<String>,
+    /// Backups newer than `newest` that do not count.
+    #[serde(serialize_with = "urls")]
+    pub bad: Vec<FlawedBackup>,
     /// Unfinished uploads, oldest first. None: they cannot be listed.
     pub open_uploads: Option<Vec<OpenUpload>>,
     /// A lifecycle rule in the format of S3 that removes them automatically.
@@ -103,6 +110,24 @@ pub struct DestinationStatus {
     pub unread_proof: Option<String>,
     /// Why nothing can be read.
     pub error: Option<String>,
+}
+
+impl DestinationStatus {
+    /// The cluster, if messages and commands have to name it.
+    pub fn shared_cluster(&self) -> Option<&str> {
+        self.cluster.as_deref().filter(|_| self.is_shared)
+    }
+
+    pub(super) fn problem(&self, cause: ProblemCause) -> StatusProblem {
+        StatusProblem {
+            cluster: self.shared_cluster().map(str::to_owned),
+            ..StatusProblem::new(&self.destination, cause)
+        }
+    }
+}
+
+fn urls<S: Serializer>(backups: &[FlawedBackup], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(backups.iter().map(|backup| &backup.url))
 }
 
 /// An unfinished upload. It belongs to a run that was killed, or that still runs.
@@ -129,6 +154,9 @@ pub struct NewestBackup {
     pub taken_at: Timestamp,
     /// Time of its newest data, if a verification found it out.
     pub content_at: Option<Timestamp>,
+    /// The time from which its age is counted.
+    #[serde(skip)]
+    pub data_time: Timestamp,
     /// Stored bytes.
     pub bytes: u64,
     /// Whether it is encrypted, according to its manifest.
@@ -148,14 +176,6 @@ fn signer<S: Serializer>(
         Some(Ok(role)) => serializer.serialize_str(role),
         Some(Err(error)) => serializer.collect_str(&format_args!("nobody known: {error}")),
         None => serializer.serialize_none(),
-    }
-}
-
-impl NewestBackup {
-    /// The age of a backup is the age of its data, which can be older than the upload.
-    pub fn data_time(&self) -> Timestamp {
-        self.content_at
-            .map_or(self.taken_at, |content_at| content_at.min(self.taken_at))
     }
 }
 

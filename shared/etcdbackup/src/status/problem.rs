@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::{Serialize, Serializer};
 
 use crate::advice::Advice;
+use crate::freshness::Flaw;
 use crate::units::format_duration;
 use crate::verify::VerifyVerdict;
 
@@ -14,6 +15,8 @@ use crate::verify::VerifyVerdict;
 pub struct StatusProblem {
     /// The destination, backup or node that has it; empty: the whole cluster.
     pub subject: String,
+    /// The cluster that has it, if several share the destination.
+    pub cluster: Option<String>,
     /// The problem.
     pub cause: ProblemCause,
 }
@@ -21,8 +24,11 @@ pub struct StatusProblem {
 impl StatusProblem {
     /// A problem of `subject`.
     pub fn new(subject: impl Into<String>, cause: ProblemCause) -> Self {
-        let subject = subject.into();
-        Self { subject, cause }
+        Self {
+            subject: subject.into(),
+            cluster: None,
+            cause,
+        }
     }
 }
 
@@ -30,6 +36,9 @@ impl fmt::Display for StatusProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.subject.is_empty() {
             write!(f, "{}: ", self.subject)?;
+        }
+        if let Some(cluster) = &self.cluster {
+            write!(f, "cluster `{cluster}`: ")?;
         }
         self.cause.fmt(f)
     }
@@ -73,9 +82,9 @@ pub enum ProblemCause {
         /// The hint that it printed.
         hint: Option<Advice>,
     },
-    /// A backup is damaged.
-    #[error("a backup failed its verification and does not count")]
-    Damaged,
+    /// A backup is newer than the newest good one.
+    #[error("a backup {0} and does not count")]
+    Flawed(Flaw),
     /// The last verification had another result than `good`. Contains its depth.
     #[error("the result of its last verification is `{0}`")]
     Doubtful(VerifyVerdict, String),

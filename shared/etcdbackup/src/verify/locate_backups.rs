@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use crate::catalogue::{self, CatalogueEntry, EntryKind, ObjectName};
 use crate::clock;
-use crate::failure::{Exit, Failure};
+use crate::failure::Failure;
 use crate::signature::{TrustedCas, find_signed};
 use backup_store::{Store, StoreError, StoreOptions};
 
@@ -104,7 +104,7 @@ pub async fn locate_backups(
             located.keys.push(selected.entry.key);
             located.notes = selected.notes;
         }
-        Err(failure) if failure.exit == Exit::Data && wanted == WantedBackups::All => {
+        Err(failure) if failure.cause.blames_backup() && wanted == WantedBackups::All => {
             located.unusable_newest = Some(failure);
         }
         Err(failure) => return Err(failure),

@@ -3,7 +3,7 @@
 //! A *quick* verification compares the stored bytes with the manifest. It needs no key and finds damage
 //! in the store. A *deep* one decrypts the backup and checks the snapshot. A *drill* also restores it.
 //! The decrypted snapshot is only in a file without a name. The result is stored with the backup, if
-//! the credentials allow that.
+//! the credentials allow that, and unless a problem on this machine may have caused it.
 
 mod drill_records;
 mod locate_backups;
@@ -18,8 +18,8 @@ use jiff::SignedDuration;
 
 use crate::backup::{Cancel, OutputTarget, PullForm, SourceKind, cannot_open, panicked, pull};
 use crate::catalogue::{Manifest, ObjectName, SizeAndDigest};
-use crate::drill;
-use crate::failure::{Exit, Failure, RetryWith};
+use crate::drill::{self, Assertion, Culprit};
+use crate::failure::{Cause, Failure};
 use crate::signature::{Author, CheckedBackup, Measured, SignatureError, StoredBody, TrustedCas};
 use crate::temporary_file::{create_unnamed_file, duplicate};
 use backup_encryption::{Identities, is_encrypted};
@@ -36,7 +36,9 @@ pub use record::{
     key_beside as record_key_beside,
 };
 pub(crate) use stored_record::read_proofs_and_error;
-pub use stored_record::{keep_deeper_result, read_proofs, read_record, store_record};
+pub use stored_record::{
+    has_signed_record, keep_deeper_result, read_proofs, read_record, store_record,
+};
 
 /// Start of the finding for a check of a drill that failed. The name of the check follows.
 const DRILL_FINDING: &str = "drill: ";
@@ -126,11 +128,11 @@ async fn verify_at(
             body.read_head().await?;
         }
     }
-    judge_age(&backup.author, &mut found);
+    judge_age(&backup, &mut found);
     judge_author(&backup, &settings.signed_since, &mut found);
     found.findings.extend(backup.late_arrival(received));
     if let Some(expected) = &settings.recipients {
-        recipients::compare_recipients(&measured.head(), key, manifest, expected, &mut found);
+        recipients::compare_recipients(&measured.head(), key, manifest, expected, &mut found)?;
     }
     found.duration_seconds = begun.elapsed().as_secs_f64();
     Ok(found)
@@ -146,11 +148,20 @@ fn judge_author(backup: &CheckedBackup, signed_since: &SignedSince, found: &mut 
             SignedSince::Time(since) if taken_at.is_none_or(|at| at > *since) => found.suspect(
                 format!("{error}, but older ones are: somebody may have forged it"),
             ),
-            SignedSince::Unknown(reason) => found.unproven(format!(
-                "{error}, and older ones cannot be checked: {reason}"
-            )),
+            SignedSince::Unknown(reason) => {
+                found.unproven(format!(
+                    "{error}, and older ones cannot be checked: {reason}"
+                ));
+                found.note_local_problem("use credentials that can read the whole destination");
+            }
             _ => found.findings.push(error.to_string()),
         },
+        Author::Unproven(error @ SignatureError::NotTrusted(_)) => {
+            found.suspect(error.to_string());
+            found.note_local_problem(
+                "use the talosconfig of the cluster that made this backup, or specify its CA with `--talos-ca`",
+            );
+        }
         Author::Unproven(error) => found.suspect(error.to_string()),
         Author::NotChecked => {}
     }
@@ -193,18 +204,8 @@ async fn verify_deeply(
         cancel,
     )
     .await;
-    match pulled {
-        Ok(_) => {}
-        // The backup may be good. A bad verdict would make the operator use an older one.
-        Err(failure) if failure.retry_with == Some(RetryWith::OtherIdentity) => {
-            found.unproven(failure.what);
-            return Ok(());
-        }
-        Err(failure) if failure.exit == Exit::Data => {
-            found.fail(failure.what);
-            return Ok(());
-        }
-        Err(failure) => return Err(failure),
+    if let Err(failure) = pulled {
+        return judge_failure(failure, manifest, found);
     }
     suspect_unencrypted(&measured, deep.identities.expect_encryption(key), found);
     let stored = measured.content();
@@ -219,14 +220,45 @@ async fn verify_deeply(
     {
         let report = drill::run_drill(&file, &checked, plan).await?;
         for failed in report.failures() {
-            let what = format!("{DRILL_FINDING}{}: {}", failed.name, failed.detail);
-            match failed.keys.is_empty() {
-                true => found.fail(what),
-                // The backup can be restored, but not with this API server or machine config.
-                false => found.suspect(what),
-            }
+            judge_assertion(failed, found);
         }
         found.drill = Some(report);
+    }
+    Ok(())
+}
+
+fn judge_assertion(failed: &Assertion, found: &mut Verification) {
+    let what = format!("{DRILL_FINDING}{}: {}", failed.name, failed.detail);
+    match failed.culprit {
+        Culprit::Backup => found.fail(what),
+        Culprit::Etcd => {
+            found.unproven(what);
+            found.note_local_problem(
+                "check the free memory and the space in TMPDIR, or specify another etcd with `--etcd PATH`",
+            );
+        }
+        Culprit::ApiServer => {
+            found.suspect(what);
+            found.note_local_problem(
+                "check that `--machine-config` and `--kube-apiserver` are those of the cluster",
+            );
+        }
+    }
+}
+
+/// Blames the backup only if its bytes are the cause. A wrong verdict would make the operator use an older one.
+fn judge_failure(
+    failure: Failure,
+    manifest: Option<&Manifest>,
+    found: &mut Verification,
+) -> Result<(), Failure> {
+    match failure.cause {
+        Cause::RawCopy if manifest.is_some_and(|manifest| manifest.raw) => {
+            found.hindered_by(failure)
+        }
+        Cause::BackupDamaged | Cause::RawCopy => found.fail(failure.what),
+        Cause::WrongIdentity | Cause::OverLimit => found.hindered_by(failure),
+        Cause::BackupUntrusted | Cause::UnknownCa | Cause::Other => return Err(failure),
     }
     Ok(())
 }
@@ -265,7 +297,7 @@ const AGE_TOLERANCE: SignedDuration = SignedDuration::from_hours(1);
 /// Compares the age of the content with the time in the name. An attacker can store an old backup under
 /// a new name, but cannot sign it. Otherwise, the API server or all kubelets were down, and a backup
 /// from such a time is needed most.
-fn judge_age(author: &Author, found: &mut Verification) {
+fn judge_age(backup: &CheckedBackup, found: &mut Verification) {
     let named = ObjectName::parse(&found.object).map(|name| name.taken_at);
     let Some((content, named)) = found.content_at.zip(named) else {
         return;
@@ -274,13 +306,17 @@ fn judge_age(author: &Author, found: &mut Verification) {
         return;
     }
     let times = format!("its name says {named:.0}, but its newest node lease is from {content:.0}");
-    if let Author::Signed(_) = author {
+    if let Author::Signed(_) = backup.author {
         let remark = format!("{times}, because no kubelet renewed its lease since then");
         found.findings.push(remark);
     } else {
         found.suspect(format!(
             "{times}: it is an old backup under a new name, or no kubelet was running"
         ));
+        if backup.author == Author::NotChecked && backup.signature.is_some() {
+            found
+                .note_local_problem("specify a talosconfig or `--talos-ca` to check its signature");
+        }
     }
 }
 

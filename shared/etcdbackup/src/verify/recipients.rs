@@ -3,7 +3,9 @@
 
 use super::record::{RecipientAudit, Verification};
 use crate::catalogue::Manifest;
-use backup_encryption::{Identities, RecipientStanza};
+use crate::failure::Failure;
+use crate::messages::IntoFailure;
+use backup_encryption::{Identities, OpenBackupError, RecipientStanza};
 
 /// The recipients that should be able to open a backup.
 #[derive(Debug, Clone)]
@@ -24,7 +26,7 @@ pub(super) fn compare_recipients(
     manifest: Option<&Manifest>,
     expected: &Expected,
     found: &mut Verification,
-) {
+) -> Result<(), Failure> {
     let stanzas = match backup_encryption::read_stanzas(head) {
         Ok(Some(stanzas)) => stanzas,
         Ok(None) => {
@@ -36,11 +38,15 @@ pub(super) fn compare_recipients(
                 "it is not encrypted: anyone who can read the store can read every Secret"
                     .to_owned(),
             );
-            return;
+            return Ok(());
         }
-        Err(damage) => return found.fail(format!("its age header is damaged: {damage}")),
+        Err(damage) => {
+            found.fail(format!("its age header is damaged: {damage}"));
+            return Ok(());
+        }
     };
-    let opens = can_open(head, key, &expected.identities);
+    let opens = can_open(head, key, &expected.identities)
+        .map_err(|error| error.into_failure(&found.url))?;
     let comparison = compare(&stanzas, manifest, opens, expected);
     found.recipients = Some(RecipientAudit {
         found: stanzas.iter().map(ToString::to_string).collect(),
@@ -52,16 +58,35 @@ pub(super) fn compare_recipients(
     });
     match comparison {
         Comparison::Same => {}
-        Comparison::Different(what) => found.suspect(what),
-        Comparison::Ambiguous => found.unproven(
-            "the number and kinds of its recipients are as expected, but without a manifest or an identity it is unknown which keys they are".to_owned(),
-        ),
+        Comparison::Different(what) => {
+            found.suspect(what);
+            found.note_local_problem(
+                "check the keys that you specified, and the recipients of the CronJob",
+            );
+        }
+        Comparison::Ambiguous => {
+            found.unproven(
+                "the number and kinds of its recipients are as expected, but without a manifest or an identity it is unknown which keys they are".to_owned(),
+            );
+            found.note_local_problem("`-i key.txt` shows whether your key opens it");
+        }
     }
+    Ok(())
 }
 
 /// Whether one of the identities can open it. Unknown without identities.
-fn can_open(head: &[u8], key: &str, identities: &Identities) -> Option<bool> {
-    (!identities.is_empty()).then(|| backup_encryption::open_backup(head, key, identities).is_ok())
+fn can_open(
+    head: &[u8],
+    key: &str,
+    identities: &Identities,
+) -> Result<Option<bool>, OpenBackupError> {
+    use OpenBackupError as E;
+    match backup_encryption::open_backup(head, key, identities) {
+        Ok(_) | Err(E::LongWindow | E::OutOfMemory) => Ok(Some(true)),
+        Err(E::NoIdentity) => Ok(None),
+        Err(E::WrongIdentity | E::Unencrypted | E::Age(_) | E::Io(_)) => Ok(Some(false)),
+        Err(error @ (E::Protected(_) | E::IdentityFailed(_))) => Err(error),
+    }
 }
 
 /// How the recipients of a backup compare with the expected ones.

@@ -5,10 +5,11 @@ use std::fmt;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::advice::Advice;
 use crate::catalogue::{SizeAndDigest, key_in_folder};
 use crate::clock;
 use crate::drill;
-use crate::failure::Exit;
+use crate::failure::{Exit, Failure};
 use etcd_snapshot::etcd::DatabaseSummary;
 
 /// Directory of verification records, below the prefix.
@@ -41,7 +42,7 @@ pub enum VerifyVerdict {
     Unproven,
     /// The backup can be used, but something about it is wrong.
     Suspicious,
-    /// The backup is damaged or cannot be opened.
+    /// The backup is damaged.
     Failed,
 }
 
@@ -103,6 +104,9 @@ pub struct Verification {
     pub findings: Vec<String>,
     /// Program and version.
     pub tool: &'static str,
+    /// The next step, if a key, CA, limit or program on this machine may have caused the verdict.
+    #[serde(skip)]
+    pub local_problem: Option<Advice>,
 }
 
 /// The recipients of a backup, according to its header.
@@ -165,6 +169,21 @@ impl Verification {
 
     pub(super) fn unproven(&mut self, what: String) {
         self.worsen(VerifyVerdict::Unproven, what);
+    }
+
+    /// A check was not possible on this machine.
+    pub(super) fn hindered_by(&mut self, failure: Failure) {
+        self.unproven(failure.what);
+        self.note_local_problem(failure.hint.unwrap_or_default());
+    }
+
+    pub(super) fn note_local_problem(&mut self, next_step: impl Into<Advice>) {
+        self.local_problem.get_or_insert(next_step.into());
+    }
+
+    /// Whether the verdict would be the same on another machine. Only then is it stored with the backup.
+    pub(super) fn is_about_backup(&self) -> bool {
+        self.local_problem.is_none() || self.verdict == VerifyVerdict::Failed
     }
 
     pub(super) fn fill(&mut self, summary: &DatabaseSummary) {

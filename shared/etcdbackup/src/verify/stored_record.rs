@@ -11,7 +11,7 @@ use crate::signature::{
 use backup_store::{Store, StoreError, StoreErrorReason, read_small_object};
 
 /// Stores the record of a verification with the backup, signed if there is a signer. A drill also gets a record
-/// that no other one replaces.
+/// that no other one replaces. After a problem on this machine, only that record of a finished drill is stored.
 ///
 /// # Errors
 /// The store refuses it, for example because the credentials are read-only.
@@ -28,16 +28,28 @@ pub async fn store_record(
         )
     })?;
     let document = SignedDocument::Verification;
-    put_signed(store, &key_beside(key), json.clone(), document, signer).await?;
-    if found.depth == "drill" {
+    if found.is_about_backup() {
+        put_signed(store, &key_beside(key), json.clone(), document, signer).await?;
+    }
+    if found.depth == "drill" && (found.is_about_backup() || found.drill.is_some()) {
         let place = store.key_of(&drill_name(found.verified_at, &found.object));
         put_signed(store, &place, json, document, signer).await?;
     }
     Ok(())
 }
 
-/// Gives `found` the bad verdict of the stored record, unless it has repeated the checks of that record or is
-/// worse. Returns true then, and `found` must not replace the record.
+/// Whether the backup at `key` has a record with a signature, valid or not.
+///
+/// # Errors
+/// The signature cannot be read.
+pub async fn has_signed_record(store: &dyn Store, key: &str) -> Result<bool, StoreError> {
+    let place = signature_key(&key_beside(key));
+    let signature = read_small_object(store, &place, SIGNATURE_LIMIT).await?;
+    Ok(signature.is_some())
+}
+
+/// Returns whether the stored record says more than `found`, which must not replace it then. `found` gets its
+/// bad verdict, unless it has repeated the checks of that record or is worse.
 ///
 /// # Errors
 /// The record or its signature cannot be read.
@@ -47,11 +59,24 @@ pub async fn keep_deeper_result(
     found: &mut Verification,
     trusted: &TrustedCas,
 ) -> Result<bool, StoreError> {
-    let earlier = read_record(store, (key, None), found.stored.as_ref(), trusted).await?;
-    let least = found.verdict.max(VerifyVerdict::Suspicious);
-    let Some(earlier) = earlier.filter(|one| one.verdict >= least && !repeats(found, one)) else {
+    let earlier = read_record(store, (key, None), None, trusted)
+        .await?
+        .filter(|earlier| match (&earlier.stored, &found.stored) {
+            (Some(then), Some(now)) => then == now,
+            _ => true,
+        });
+    let Some(earlier) = earlier else {
         return Ok(false);
     };
+
+    if earlier.verdict == VerifyVerdict::Good {
+        let is_shallower = found.depth == "quick" && earlier.depth != "quick";
+        return Ok(is_shallower && found.verdict <= VerifyVerdict::Unproven);
+    }
+    if earlier.verdict < found.verdict.max(VerifyVerdict::Suspicious) || repeats(found, &earlier) {
+        return Ok(false);
+    }
+
     let depth = earlier.depth;
     let what = format!("an earlier result ({depth}) counts until all its checks are repeated:");
     found.worsen(earlier.verdict, what);
@@ -106,7 +131,8 @@ pub(crate) async fn read_proofs_and_error(
 }
 
 /// The last verification of the backup at `key`. It counts only for the content that was verified, so it
-/// is compared with the `size` of the backup and with the content that the backup's signature covers.
+/// is compared with the `size` of the backup and with the content that the backup's signature covers. A
+/// verification that failed may have done so because the content differs from the signed one.
 ///
 /// If CAs are known, the record must be signed, and not with the identity that makes backups, which an
 /// attacker in the cluster may have.
@@ -124,7 +150,8 @@ pub async fn read_record(
     };
     let is_same = record.stored.as_ref().is_none_or(|verified| {
         size.is_none_or(|size| verified.bytes == size)
-            && signed.is_none_or(|signed| verified == signed)
+            && (record.verdict == VerifyVerdict::Failed
+                || signed.is_none_or(|signed| verified == signed))
     });
     let name = key.rsplit_once('/').map_or(key, |(_, name)| name);
     let is_valid = match author {

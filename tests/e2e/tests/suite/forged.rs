@@ -249,7 +249,8 @@ fn decompression_bombs_are_refused_by_their_header() {
         &world,
         &["verify", &url, "--deep", "-i", "key.txt", "-o", "json"],
     );
-    assert_eq!(code(&verified), 65);
+    // A limit proves nothing about the backup.
+    assert_eq!(code(&verified), 1);
     assert!(
         text(&verified.stdout).contains("20.0 GiB"),
         "{}",

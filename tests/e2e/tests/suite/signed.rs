@@ -10,6 +10,7 @@ use s3_sim::{Effect, Fault, Gate, Operation};
 use serde_json::Value;
 use talos_sim::{Authority, Identity, Purpose, Validity};
 
+use crate::freshness::flip_a_bit;
 use crate::support::{ok, refused};
 
 const PLACE: &str = "s3://backups/prod";
@@ -816,12 +817,19 @@ fn a_quick_verification_does_not_clear_a_deep_failure() {
     let world = with_a_new_key();
     write_admin(&world);
     let verify = |more: &str| with_config(&world, "admin", &format!("verify {PLACE} {more}"));
-    says(&verify("--deep -i key.txt --max-size 0MiB"), 65, "failed: ");
+    // Its manifest matches, so only a deep verification finds the damage.
+    let key = backups(&world).pop().unwrap();
+    let intact = object(&world, &key);
+    flip_a_bit(&world, &key);
+    sign_as_pod(&world, &key);
+    says(&verify("--deep -i key.txt"), 65, "failed: ");
     let before = everything(&world);
     for shallower in ["", "--no-record", "--deep -i new.txt"] {
         says(&verify(shallower), 65, "an earlier result (deep) counts");
         assert!(everything(&world) == before, "{shallower}");
     }
+    world.s3.put(BUCKET, &key, &intact);
+    sign_as_pod(&world, &key);
     ok(&verify("--deep -i key.txt"));
     ok(&verify(""));
 }
