@@ -6,7 +6,7 @@ use etcdbackup::failure::{Exit, Failure};
 use etcdbackup::recovery::bootstrap::{
     BootstrapOutcome, BootstrapRequest, bootstrap, restart_kubelets,
 };
-use etcdbackup::recovery::{SnapshotFacts, SurveyHints, collect_survey};
+use etcdbackup::recovery::{SnapshotFacts, collect_survey};
 use etcdbackup_cli::diagnosis::{
     Severity, describe_changes, must_pass, privileges_after_restore, silent_nodes,
 };
@@ -95,14 +95,12 @@ async fn restore(
     let file = cli.recover_from.as_ref().unwrap_or(&cli.file);
     let trust = cli.author.trust()?;
     let input = SnapshotInput::open(file, &trust, context).await?;
-    let beforehand = SurveyHints {
-        ignored_uploads: cli.ignore_upload.clone(),
-        ..cli.cluster.hints(Some(&input.facts))
-    };
+    let mut beforehand = cli.cluster.hints(Some(&input.facts));
     let surveying = collect_survey(&talos, &beforehand);
-    let seen = ui
+    let mut seen = ui
         .wait_for("checking all control plane nodes", surveying)
         .await;
+    beforehand.ignored_uploads = seen.ignore_uploads(&cli.ignore_upload)?;
     let mut input = input
         .with_keys(cli.cluster.config()?, &talos, &seen, ui)
         .await?;

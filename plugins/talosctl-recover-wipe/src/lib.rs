@@ -101,6 +101,9 @@ async fn wipe_nodes(cli: &RecoverWipe, context: &Context) -> Result<Exit, Failur
         discard_cluster: cli.discard_cluster.as_deref(),
     };
     let plan = plan_wipe(&survey, &judgement, &request)?;
+    if let Some(typed) = &cli.confirm {
+        check_cluster_name(typed, &plan.cluster)?;
+    }
     for warning in must_pass(&input.facts, &survey)? {
         ui.warn_with_hint(&warning.what, warning.hint.as_ref());
     }
@@ -112,7 +115,7 @@ async fn wipe_nodes(cli: &RecoverWipe, context: &Context) -> Result<Exit, Failur
     if plan.wipe.is_empty() || cli.dry_run {
         return Ok(Exit::Done);
     }
-    let Some(typed) = &cli.confirm else {
+    if cli.confirm.is_none() {
         return Err(Failure::new(
             Exit::Usage,
             "nothing was wiped, because the wipe is not confirmed",
@@ -121,8 +124,7 @@ async fn wipe_nodes(cli: &RecoverWipe, context: &Context) -> Result<Exit, Failur
             "if you want to delete this data, add `--confirm {}`",
             plan.cluster
         )));
-    };
-    check_cluster_name(typed, &plan.cluster)?;
+    }
     let note = |text: &str| ui.note(text);
     let wiping = wipe(&talos, &plan, cli.losses.wipe_timeout, &note);
     ui.wait_for("wiping etcd data", wiping).await?;

@@ -53,6 +53,20 @@ pub struct ClusterInfoSpec {
     #[prost(string, tag = "2")]
     pub cluster_name: ::prost::alloc::string::String,
 }
+/// Identities.cluster.talos.dev
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct IdentitySpec {
+    #[prost(string, tag = "1")]
+    pub node_id: ::prost::alloc::string::String,
+}
+/// AddressSpecs.net.talos.dev
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct AddressSpec {
+    #[prost(message, optional, tag = "1")]
+    pub address: ::core::option::Option<super::super::common::NetIpPrefix>,
+    #[prost(string, tag = "2")]
+    pub link_name: ::prost::alloc::string::String,
+}
 /// OperatorSpecs.net.talos.dev. The address that control plane nodes share, without the cloud's API tokens.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct OperatorSpec {

@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 
+mod addresses;
 mod bootstrap;
 mod client;
 mod client_certificate;

@@ -1,4 +1,4 @@
-//! Resources of a node (COSI): type, status, addresses, volumes and the configuration of etcd.
+//! Resources of a node (COSI): type, status, identity, volumes and the configuration of etcd.
 
 use std::net::IpAddr;
 
@@ -7,9 +7,9 @@ use serde::Serialize;
 use talos_proto::common::NetIp;
 use talos_proto::cosi::resource::{GetRequest, ListRequest, Resource};
 use talos_proto::talos::specs::{
-    ClusterInfoSpec, ClusterMemberSpec, EtcdSpec, HostnameStatusSpec, MachineStatusSpec,
-    MachineType as RawType, MachineTypeSpec, NodeAddressSpec, OperatorSpec, TimeStatusSpec,
-    VolumeStatusSpec, volume_status_spec,
+    ClusterInfoSpec, ClusterMemberSpec, EtcdSpec, HostnameStatusSpec, IdentitySpec,
+    MachineStatusSpec, MachineType as RawType, MachineTypeSpec, TimeStatusSpec, VolumeStatusSpec,
+    volume_status_spec,
 };
 use tonic::Status;
 
@@ -184,29 +184,15 @@ impl Node<'_> {
         Ok(spec.hostname)
     }
 
-    /// The addresses of the node, without a shared one (VIP).
+    /// The ID of the machine. It is stored on STATE, so it survives a wipe of etcd's data.
     ///
     /// # Errors
     /// The call failed.
-    pub async fn addresses(&self) -> Result<Vec<String>, TalosError> {
-        let spec: NodeAddressSpec = self
-            .resource("network", "NodeAddresses.net.talos.dev", "routed")
+    pub async fn identity(&self) -> Result<String, TalosError> {
+        let spec: IdentitySpec = self
+            .resource("cluster", "Identities.cluster.talos.dev", "local")
             .await?;
-        let raw = spec.addresses.into_iter();
-        Ok(raw.filter_map(|one| address(&one.ip)).collect())
-    }
-
-    /// The addresses that this node shares with other control plane nodes (VIPs), even if none of
-    /// them has the address now. Needs the role os:admin.
-    ///
-    /// # Errors
-    /// The call failed.
-    pub async fn shared_addresses(&self) -> Result<Vec<String>, TalosError> {
-        let specs: Vec<(String, OperatorSpec)> = self
-            .resources("network", "OperatorSpecs.net.talos.dev")
-            .await?;
-        let shared = specs.into_iter().filter_map(|(_, spec)| spec.vip?.ip);
-        Ok(shared.filter_map(|one| address(&one.ip)).collect())
+        Ok(spec.node_id)
     }
 
     /// The name of the cluster.
@@ -272,7 +258,7 @@ impl Node<'_> {
             .collect())
     }
 
-    async fn resource<T: Message + Default>(
+    pub(super) async fn resource<T: Message + Default>(
         &self,
         namespace: &str,
         kind: &str,
@@ -285,7 +271,7 @@ impl Node<'_> {
         decoded.ok_or_else(|| about(self.empty("Get"), kind))
     }
 
-    async fn resources<T: Message + Default>(
+    pub(super) async fn resources<T: Message + Default>(
         &self,
         namespace: &str,
         kind: &str,
@@ -326,7 +312,7 @@ fn decode<T: Message + Default>(resource: Resource) -> Option<(String, T)> {
     Some((id, spec))
 }
 
-fn address(raw: &[u8]) -> Option<String> {
+pub(super) fn address(raw: &[u8]) -> Option<String> {
     let four = <[u8; 4]>::try_from(raw).map(IpAddr::from);
     let address = four.or_else(|_| <[u8; 16]>::try_from(raw).map(IpAddr::from));
     Some(address.ok()?.to_string())

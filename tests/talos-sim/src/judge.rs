@@ -38,7 +38,7 @@ pub fn offences(change: &Change) -> Vec<String> {
         .collect()
 }
 
-/// Recovery programs only use certain methods, and only on one node at a time.
+/// Recovery programs only use certain methods, and only on one node at a time, by its own address.
 fn sender(change: &Change) -> Vec<String> {
     let call = &change.call;
     let mut broken = Vec::new();
@@ -47,6 +47,12 @@ fn sender(change: &Change) -> Vec<String> {
     }
     if !matches!(call.route, Route::Node(_)) {
         broken.push(format!("it is not for one node by name: {:?}", call.route));
+    }
+    let mut machines = change.machines.iter();
+    if let Route::Node(target) = &call.route
+        && !machines.any(|machine| machine.address == *target)
+    {
+        broken.push(format!("{target} is not the own address of a node"));
     }
     if let Arguments::Service(service) = &call.arguments
         && service != "kubelet"

@@ -2,6 +2,7 @@
 //! healthy etcd, so nobody has it without a quorum. A load balancer uses every node that accepts
 //! connections.
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,6 +26,8 @@ pub(crate) struct SharedAddresses {
     pub(crate) load_balancer: Ipv4Addr,
     /// Name of the node that has the VIP. It keeps the VIP as long as its etcd is healthy.
     owner: Mutex<Option<String>>,
+    /// Names of the nodes that went off while they had the VIP, and could not tell discovery.
+    off_with_vip: Mutex<BTreeSet<String>>,
     /// Where connections to the VIP go. It follows a moment after the owner changes.
     forwards_to: Mutex<Option<Ipv4Addr>>,
     /// Number of connections through the load balancer, which uses the nodes in turn.
@@ -37,9 +40,16 @@ impl SharedAddresses {
             vip,
             load_balancer,
             owner: Mutex::default(),
+            off_with_vip: Mutex::default(),
             forwards_to: Mutex::default(),
             balanced: AtomicUsize::default(),
         }
+    }
+
+    fn off_with_vip(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.off_with_vip
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn forwards_to(&self) -> MutexGuard<'_, Option<Ipv4Addr>> {
@@ -66,8 +76,29 @@ impl Cluster {
         let first = candidates.peek().copied();
         let kept = candidates.find(|node| Some(&node.name) == owner.as_ref());
         let now = kept.or(first);
+
+        for node in self.control_planes() {
+            if node.machine().is_on {
+                self.shared.off_with_vip().remove(&node.name);
+            } else if owner.as_ref() == Some(&node.name) {
+                self.shared.off_with_vip().insert(node.name.clone());
+            }
+        }
+
         *owner = now.map(|node| node.name.clone());
         now
+    }
+
+    /// Whether the node has the VIP now.
+    pub(crate) fn has_vip(&self, node: &Node) -> bool {
+        self.vip_owner()
+            .is_some_and(|owner| owner.name == node.name)
+    }
+
+    /// Whether discovery lists the VIP for this node. A node publishes all its routed addresses
+    /// (`controllers/cluster/local_affiliate.go`).
+    pub(crate) fn has_published_vip(&self, node: &Node) -> bool {
+        self.has_vip(node) || self.shared.off_with_vip().contains(&node.name)
     }
 
     /// Whether the VIP leads to its owner, or refuses connections because it has none.

@@ -59,6 +59,9 @@ pub(crate) enum Secrets {
 
 #[derive(Debug)]
 pub(crate) struct Machine {
+    /// Talos stores the node ID on STATE, so it survives a wipe of EPHEMERAL
+    /// (`controllers/cluster/node_identity.go`).
+    pub(crate) identity: String,
     /// Different after each boot, as in `/proc/sys/kernel/random/boot_id`.
     pub(crate) boot_id: String,
     pub(crate) booted: SystemTime,
@@ -109,6 +112,7 @@ pub(crate) struct Machine {
 impl Machine {
     pub(crate) fn new() -> Self {
         Self {
+            identity: uuid(),
             boot_id: uuid(),
             booted: SystemTime::now(),
             booting_since: Instant::now(),
@@ -142,6 +146,11 @@ impl Machine {
     pub(crate) fn turn_off(&mut self) {
         self.is_on = false;
         self.discovery.turn_off();
+    }
+
+    /// STATE was wiped, or the disk is new.
+    pub(crate) fn renew_identity(&mut self) {
+        self.identity = uuid();
     }
 
     /// Resets everything that is lost in a reboot.

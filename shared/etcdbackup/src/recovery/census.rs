@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use super::observed::Observed;
 use super::survey::{NameSource, NodeSurvey, canonical_host};
 use super::ways_in::is_name_of;
 use talos_client::{ClusterMember, EtcdMember, MachineType};
@@ -42,6 +43,12 @@ pub(super) struct Census {
     candidates: Vec<CensusEntry>,
     /// Addresses of workers.
     workers: BTreeSet<String>,
+    /// Addresses at which a member list has a member.
+    member_addresses: BTreeSet<String>,
+    /// Addresses that can lead to more than one machine.
+    shared: BTreeSet<String>,
+    /// Names whose machine was surveyed under its own address.
+    ways_in: BTreeSet<String>,
 }
 
 impl Census {
@@ -54,6 +61,7 @@ impl Census {
     pub(super) fn add_members(&mut self, source: NameSource, members: &[EtcdMember]) {
         for member in members {
             let names = member.addresses();
+            self.member_addresses.extend(names.iter().cloned());
             let hostname = Some(member.name.as_str());
             self.add(CensusEntry::new(source, hostname, names));
         }
@@ -73,14 +81,50 @@ impl Census {
         }
     }
 
-    /// Adds the lists that a node reported.
-    pub(super) fn add_lists_of(&mut self, node: &NodeSurvey) {
-        if let Some(members) = node.members.get() {
+    /// Adds the lists that these nodes reported. Shared addresses are removed from the lists and from the
+    /// census, because they would make two machines look like one.
+    pub(super) fn add_surveyed(&mut self, nodes: &mut [NodeSurvey]) {
+        for members in nodes.iter().filter_map(|node| node.members.get()) {
             self.add_members(NameSource::EtcdMembers, members);
         }
-        if let Some(machines) = node.cluster_members.get() {
-            self.add_discovered(machines);
+        for node in nodes.iter_mut() {
+            self.separate_ways_in(node);
         }
+
+        for node in nodes.iter_mut() {
+            if let Observed::Is(machines) = &mut node.cluster_members {
+                remove_shared_addresses(machines, &self.shared);
+                self.add_discovered(machines);
+            }
+        }
+        self.forget_ways_in();
+    }
+
+    /// Notes the names that only led to this node. A name by which etcd knows a member is the node's own.
+    fn separate_ways_in(&mut self, node: &mut NodeSurvey) {
+        let of_member = node.reached_as.intersection(&self.member_addresses);
+        node.known_as.extend(of_member.cloned());
+        node.reached_as.retain(|name| !node.known_as.contains(name));
+
+        for candidate in &self.candidates {
+            if candidate.names.iter().all(|name| node.is_reached_as(name)) {
+                node.sources.extend(&candidate.sources);
+            }
+        }
+
+        let configured = node.shared_addresses.get().into_iter().flatten();
+        self.shared.extend(configured.cloned());
+        self.shared.extend(node.reached_as.iter().cloned());
+        self.ways_in.extend(node.reached_as.iter().cloned());
+    }
+
+    fn forget_ways_in(&mut self) {
+        self.candidates.retain_mut(|candidate| {
+            candidate.names.retain(|name| {
+                !self.ways_in.contains(name) || self.member_addresses.contains(name)
+            });
+            !candidate.names.is_empty()
+        });
     }
 
     fn add(&mut self, new: CensusEntry) {
@@ -139,17 +183,44 @@ impl Census {
     }
 }
 
+/// Discovery lists a VIP for the node that has it, and for each node that went off with it. A role that
+/// cannot read the configured VIPs recognizes them by that.
+fn remove_shared_addresses(machines: &mut [ClusterMember], shared: &BTreeSet<String>) {
+    let all: Vec<String> = machines
+        .iter()
+        .flat_map(|machine| machine.addresses.clone())
+        .collect();
+    let is_unique = |address: &String| all.iter().filter(|other| *other == address).count() == 1;
+
+    for machine in machines {
+        if machine
+            .addresses
+            .iter()
+            .any(|address| !shared.contains(address))
+        {
+            machine
+                .addresses
+                .retain(|address| !shared.contains(address));
+        }
+        // A machine and its replacement can have all addresses in common.
+        if machine.addresses.iter().any(is_unique) {
+            machine.addresses.retain(is_unique);
+        }
+    }
+}
+
 /// Merges surveys of the same machine under different names. Its own address is kept as the name
-/// for Talos calls, not a shared one.
+/// for Talos calls.
 pub(super) fn merged(nodes: Vec<NodeSurvey>) -> Vec<NodeSurvey> {
     let mut machines: Vec<NodeSurvey> = Vec::new();
     for mut node in nodes {
         match machines.iter_mut().find(|other| is_same(other, &node)) {
             Some(kept) => {
-                if !owns(kept, &kept.node) && owns(&node, &node.node) {
+                if !kept.owns(&kept.node) && node.owns(&node.node) {
                     std::mem::swap(kept, &mut node);
                 }
                 kept.known_as.extend(node.known_as);
+                kept.reached_as.extend(node.reached_as);
                 kept.sources.extend(node.sources);
                 kept.lost |= node.lost;
             }
@@ -157,11 +228,6 @@ pub(super) fn merged(nodes: Vec<NodeSurvey>) -> Vec<NodeSurvey> {
         }
     }
     machines
-}
-
-fn owns(node: &NodeSurvey, name: &str) -> bool {
-    let own = |addresses: &Vec<String>| addresses.iter().any(|own| own == name);
-    node.addresses.is_and(own)
 }
 
 fn is_same(one: &NodeSurvey, other: &NodeSurvey) -> bool {
@@ -173,17 +239,19 @@ fn is_same(one: &NodeSurvey, other: &NodeSurvey) -> bool {
             } else {
                 is_name_of(hostname, &other.node)
             };
-        one.known_as.contains(&other.node) || owns(one, &other.node) || by_name
+        one.known_as.contains(&other.node) || one.owns(&other.node) || by_name
     };
     let boots = (one.boot_id.get(), other.boot_id.get());
     let one_boot = matches!(boots, (Some(one), Some(other)) if one == other);
-    one_boot || knows(one, other) || knows(other, one)
+    let identities = one.identity.get().zip(other.identity.get());
+    identities.is_none_or(|(one, other)| one == other)
+        && (one_boot || knows(one, other) || knows(other, one))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recovery::observed::{Observed, Unknown, UnknownCause};
+    use crate::recovery::observed::{Unknown, UnknownCause};
 
     fn member(name: &str, address: &str) -> EtcdMember {
         EtcdMember {
@@ -276,6 +344,33 @@ mod tests {
         assert_eq!(nodes.len(), 1);
         assert_eq!(nodes[0].node, "10.0.0.2");
         assert!(nodes[0].known_as.contains("10.0.0.100"));
+    }
+
+    #[test]
+    fn a_vip_in_discovery_neither_names_nor_hides_a_node() {
+        let machine = |hostname: &str, addresses: &[&str]| ClusterMember {
+            node_name: String::new(),
+            hostname: hostname.to_owned(),
+            addresses: addresses.iter().map(ToString::to_string).collect(),
+            machine_type: MachineType::ControlPlane,
+        };
+        let found = |mut reporter: NodeSurvey, second: &[&str]| {
+            reporter.cluster_members = Observed::Is(vec![
+                machine("cp-1", &["10.0.0.1", "10.0.0.2"]),
+                machine("cp-2", second),
+            ]);
+            let mut census = Census::default();
+            census.add_surveyed(&mut [reporter]);
+            census.not_among(&[])
+        };
+        let as_admin = NodeSurvey {
+            shared_addresses: Observed::Is(vec!["10.0.0.1".to_owned()]),
+            ..node("10.0.0.4")
+        };
+
+        let expected = ["10.0.0.2", "10.0.0.3"];
+        assert_eq!(found(as_admin, &["10.0.0.3"]), expected);
+        assert_eq!(found(node("10.0.0.4"), &["10.0.0.1", "10.0.0.3"]), expected);
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub struct SurveyHints {
     pub snapshot: Option<SnapshotMark>,
     /// Nodes that the operator specified as lost for good.
     pub lost: Vec<String>,
-    /// Nodes whose uploaded snapshot was abandoned, as the operator specified.
+    /// Own addresses of the nodes whose uploaded snapshot was abandoned, as the operator specified.
     pub ignored_uploads: Vec<String>,
 }
 
@@ -124,14 +124,12 @@ pub(super) async fn add_database_members(
 fn sort_nodes(mut survey: Survey, census: &Census, beforehand: &SurveyHints) -> Survey {
     for node in &mut survey.nodes {
         census.describe(node);
-        let is_one_of = |names: &[String]| names.iter().any(|name| node.is_called(name));
-        let (lost, ignored) = (&beforehand.lost, &beforehand.ignored_uploads);
-        (node.lost, node.ignores_upload) = (is_one_of(lost), is_one_of(ignored));
+        node.lost = beforehand.lost.iter().any(|name| node.is_called(name));
+        node.ignores_upload = beforehand.ignored_uploads.contains(&node.node);
     }
     let (workers, nodes): (Vec<NodeSurvey>, Vec<NodeSurvey>) = merged(survey.nodes)
         .into_iter()
         .partition(|node| is_worker(node, census));
-    let nodes = without_shared(nodes, &survey.endpoints);
     survey.gaps = blind_spots(&nodes);
     let (mut nodes, ways_in) = split_off_ways_in(nodes);
     nodes.sort_by_key(|node| sort_key(&node.node));
@@ -154,10 +152,8 @@ async fn survey_until_complete(
         if new.is_empty() {
             break;
         }
-        let surveyed = join_all(new.iter().map(|name| machines.survey_node(name))).await;
-        for node in &surveyed {
-            census.add_lists_of(node);
-        }
+        let mut surveyed = join_all(new.iter().map(|name| machines.survey_node(name))).await;
+        census.add_surveyed(&mut surveyed);
         nodes.extend(surveyed);
         for node in &mut nodes {
             census.describe(node);
@@ -204,28 +200,6 @@ fn is_worker(node: &NodeSurvey, census: &Census) -> bool {
         Some(kind) => *kind == MachineType::Worker,
         None => node.known_as.iter().any(|name| census.is_worker(name)),
     }
-}
-
-/// Removes shared addresses if the machine behind them was also surveyed under its own address.
-fn without_shared(nodes: Vec<NodeSurvey>, endpoints: &[EndpointSurvey]) -> Vec<NodeSurvey> {
-    let is_shared = |node: &NodeSurvey| {
-        let mut endpoints = endpoints.iter();
-        let endpoint = endpoints.find(|endpoint| node.known_as.contains(&endpoint.host));
-        endpoint.is_some_and(|endpoint| endpoint.own_address == Observed::Is(false))
-    };
-    let owners: Vec<String> = nodes
-        .iter()
-        .filter(|node| !is_shared(node))
-        .flat_map(|node| node.known_as.iter().cloned())
-        .collect();
-    nodes
-        .into_iter()
-        .filter(|node| {
-            let own = node.addresses.get().map_or(&[][..], Vec::as_slice);
-            let is_known = own.iter().any(|address| owners.contains(address));
-            !(is_shared(node) && is_known)
-        })
-        .collect()
 }
 
 /// Sorts addresses numerically and names alphabetically.

@@ -12,6 +12,58 @@ const CONTROL_PLANE: &str = "specify a control plane node with `--nodes`";
 const REACH_NODES: &str = "check your network and VPN. If the nodes have new addresses, or the endpoints are a virtual address, a load balancer or DNS names, specify the addresses of the control plane nodes with `--endpoints`";
 
 impl Survey {
+    /// The one control plane node that the operator means by this value of `flag`.
+    ///
+    /// # Errors
+    /// No node has this name, or it can stand for more than one machine.
+    pub(super) fn specified_node(&self, flag: &str, name: &str) -> Result<&NodeSurvey, Failure> {
+        let called: Vec<&NodeSurvey> = self
+            .nodes
+            .iter()
+            .filter(|node| node.is_called(name))
+            .collect();
+        let behind = self.nodes.iter().find(|node| node.is_reached_as(name));
+
+        let what = match (called.as_slice(), behind) {
+            ([node], _) => return Ok(node),
+            ([], None) => format!("there is no control plane node {name}"),
+            ([], Some(node)) => format!(
+                "{name} is not a node's own address: it leads to {} now, but could lead to another node later",
+                node.title()
+            ),
+            (several, _) => {
+                let titles: Vec<String> = several.iter().map(|node| node.title()).collect();
+                format!("several nodes are called {name}: {}", titles.join(", "))
+            }
+        };
+        Err(Failure::new(Exit::Usage, what).hint(Advice::new(
+            format!(
+                "specify a node's own address with `{flag}`. To list all control plane nodes, run"
+            ),
+            [Command::new("talosctl-recover-check")],
+        )))
+    }
+
+    /// Ignores the uploaded snapshots that these nodes have now, and returns the addresses of those nodes.
+    /// A later upload to a node without one belongs to someone who is still restoring.
+    ///
+    /// # Errors
+    /// A name is not that of one control plane node.
+    pub fn ignore_uploads(&mut self, names: &[String]) -> Result<Vec<String>, Failure> {
+        let mut addresses = Vec::new();
+        for name in names {
+            let node = self.specified_node("--ignore-upload", name)?;
+            if node.storage.uploaded.is_and(Option::is_some) {
+                addresses.push(node.node.clone());
+            }
+        }
+
+        for node in &mut self.nodes {
+            node.ignores_upload = addresses.contains(&node.node);
+        }
+        Ok(addresses)
+    }
+
     /// The control plane node with this name or address, if it can be wiped and bootstrapped.
     ///
     /// # Errors
@@ -21,12 +73,7 @@ impl Survey {
             let what = format!("node {name} is a worker and does not run etcd");
             return Err(Failure::new(Exit::Usage, what).hint(CONTROL_PLANE));
         }
-        let Some(node) = self.node_called(name) else {
-            let what = format!("there is no control plane node {name}");
-            return Err(Failure::new(Exit::Usage, what).hint(
-                "specify one with `--nodes`; `talosctl-recover-check` lists all control plane nodes",
-            ));
-        };
+        let node = self.specified_node("--nodes", name)?;
         if let Some(unknown) = node.reached.unknown() {
             let failure = node_unknown(node, unknown);
             let is_cut_off = self.answering().next().is_none();
@@ -92,4 +139,21 @@ pub(super) fn node_unknown(node: &NodeSurvey, unknown: &Unknown) -> Failure {
     };
     let hint = way_back(node, unknown).unwrap_or_else(|| bring_back(&[node]));
     Failure::new(exit, with_node_name(node, &unknown.reason)).hint(hint)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::samples::{Is, survey};
+    use super::*;
+
+    #[test]
+    fn only_an_upload_that_exists_is_ignored() {
+        let mut cluster = survey(&[Is::Waiting; 3]);
+        cluster.nodes[1].storage.uploaded = Observed::Is(Some(5));
+
+        let ignored = cluster.ignore_uploads(&["cp-2".to_owned(), "cp-3".to_owned()]);
+
+        assert_eq!(ignored.unwrap(), ["10.0.0.3"]);
+        assert!(cluster.nodes[1].ignores_upload && !cluster.nodes[2].ignores_upload);
+    }
 }

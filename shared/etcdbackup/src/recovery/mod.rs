@@ -27,6 +27,7 @@ mod new_cluster;
 mod new_store;
 mod next_command;
 mod observed;
+mod own_address;
 mod privileges;
 mod probe_node;
 mod problems;

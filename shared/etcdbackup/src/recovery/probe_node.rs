@@ -20,23 +20,52 @@ const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 /// Enough levels for `member/snap/db` and `member/wal/*.wal`.
 const DATA_DEPTH: i32 = 4;
 
-/// Surveys `node`.
-pub(super) async fn probe_node(talos: &Talos, node: &str) -> NodeSurvey {
-    match talos.connect_node(node).await {
-        // Many functions contain this large future, and some more than once.
-        Ok(node) => Box::pin(probe_reached_node(&node)).await,
-        Err(error) => NodeSurvey::unreachable(node, &error.into()),
+/// Surveys the machine that answers as `name`. Each call to a shared address can reach another
+/// machine, so the survey uses the machine's own address.
+pub(super) async fn probe_node(talos: &Talos, name: &str) -> NodeSurvey {
+    let mut identified = identify(talos, name).await;
+    let own_address = match &identified {
+        Ok(Identified { survey, .. }) if !survey.owns(name) && !is_worker(survey) => {
+            survey.own_addresses().next().cloned()
+        }
+        _ => None,
+    };
+    if let Some(address) = &own_address {
+        identified = identify(talos, address).await;
     }
+
+    let mut survey = match identified {
+        // Many functions contain this large future, and some more than once.
+        Ok(Identified { node, survey }) => Box::pin(probe_reached_node(&node, *survey)).await,
+        Err(error) => {
+            NodeSurvey::unreachable(own_address.as_deref().unwrap_or(name), &error.into())
+        }
+    };
+    if own_address.is_some() {
+        survey.add_way_in(name);
+    }
+    survey
 }
 
-async fn probe_reached_node(node: &Node<'_>) -> NodeSurvey {
-    let machine_type = Observed::from(node.machine_type().await);
-    let is_worker = machine_type.is_and(|kind| *kind == MachineType::Worker);
-    let rest = match is_worker {
-        true => "the node is a worker and does not run etcd",
-        false => "not surveyed",
+/// A node that answers, with a survey of only its type and addresses.
+struct Identified<'a> {
+    node: Node<'a>,
+    survey: Box<NodeSurvey>,
+}
+
+async fn identify<'a>(talos: &'a Talos, name: &str) -> Result<Identified<'a>, TalosError> {
+    let node = talos.connect_node(name).await?;
+    let (machine_type, addresses, etcd_config) = tokio::join!(
+        observe(node.machine_type()),
+        observe(node.addresses()),
+        observe(node.etcd_config()),
+    );
+
+    let rest = match machine_type {
+        Observed::Is(MachineType::Worker) => "the node is a worker and does not run etcd",
+        _ => "not surveyed",
     };
-    let survey = NodeSurvey {
+    let survey = Box::new(NodeSurvey {
         reached: Observed::Is(ReachedNode {
             endpoint: node.endpoint().to_owned(),
             directly: node.is_endpoint(),
@@ -44,11 +73,22 @@ async fn probe_reached_node(node: &Node<'_>) -> NodeSurvey {
             passed: node.passed.clone(),
         }),
         machine_type,
-        ..NodeSurvey::unreachable(&node.name, &Unknown::new(UnknownCause::NotAsked, rest))
-    };
-    if is_worker {
+        addresses,
+        etcd_config,
+        ..NodeSurvey::unreachable(name, &Unknown::new(UnknownCause::NotAsked, rest))
+    });
+    Ok(Identified { node, survey })
+}
+
+fn is_worker(survey: &NodeSurvey) -> bool {
+    survey.machine_type == Observed::Is(MachineType::Worker)
+}
+
+async fn probe_reached_node(node: &Node<'_>, survey: NodeSurvey) -> NodeSurvey {
+    if is_worker(&survey) {
         return survey;
     }
+
     let machine = pin!(ask_machine(node, survey));
     let (survey, answers) = match select(machine, pin!(ask_etcd(node))).await {
         Either::Left((survey, _)) if !may_run_etcd(&survey) => {
@@ -70,27 +110,25 @@ async fn probe_reached_node(node: &Node<'_>) -> NodeSurvey {
 async fn ask_machine(node: &Node<'_>, mut survey: NodeSurvey) -> NodeSurvey {
     (
         survey.hostname,
-        survey.addresses,
+        survey.identity,
         survey.shared_addresses,
         survey.machine_status,
         survey.time_synced,
         survey.clock,
         survey.boot_id,
         survey.services,
-        survey.etcd_config,
         survey.cluster_members,
         survey.cluster_name,
         survey.storage,
     ) = tokio::join!(
         async { node.hostname().await.ok() },
-        observe(node.addresses()),
+        observe(node.identity()),
         observe(node.shared_addresses()),
         observe(node.machine_status()),
         observe(node.time_is_synced()),
         observe(clock(node)),
         observe(boot_id(node)),
         observe(node.services()),
-        observe(node.etcd_config()),
         observe(node.cluster_members()),
         observe(node.cluster_name()),
         ask_storage(node),

@@ -125,6 +125,7 @@ fn fill(node: &mut NodeSurvey, index: usize, is: Is, all: usize) {
         now: Observed::Is(at(NOW)),
         uptime_seconds: 15 * 60,
     });
+    node.identity = Observed::Is(format!("machine-{index}"));
     node.boot_id = Observed::Is(format!("boot-{index}"));
     node.services = Observed::Is(vec![service(is)]);
     node.storage.data = Observed::Is(data(is));

@@ -72,12 +72,15 @@ pub enum NameSource {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeSurvey {
-    /// Address for Talos calls, or a name if no address is known.
+    /// Its own address for Talos calls, or a name if no address is known.
     pub node: String,
     /// Host name, reported by the node or by others.
     pub hostname: Option<String>,
     /// All known addresses and names.
     pub known_as: BTreeSet<String>,
+    /// Names that led to this machine during the survey, but may lead to another one later.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub reached_as: BTreeSet<String>,
     /// Sources from which the node is known.
     pub sources: BTreeSet<NameSource>,
     /// Whether the operator specified it as lost for good.
@@ -95,6 +98,9 @@ pub struct NodeSurvey {
     pub time_synced: Observed<bool>,
     /// Time and uptime.
     pub clock: Observed<NodeClock>,
+    /// Stays the same when the machine reboots or its etcd data is wiped.
+    #[serde(skip)]
+    pub identity: Observed<String>,
     /// Changes with every boot. Talos then forgets a requested bootstrap.
     pub boot_id: Observed<String>,
     /// All services with their recent events.
@@ -290,6 +296,7 @@ impl NodeSurvey {
             node: node.to_owned(),
             hostname: None,
             known_as: BTreeSet::from([node.to_owned()]),
+            reached_as: BTreeSet::new(),
             sources: BTreeSet::new(),
             lost: false,
             ignores_upload: false,
@@ -298,6 +305,7 @@ impl NodeSurvey {
             machine_status: unknown(reason),
             time_synced: unknown(reason),
             clock: unknown(reason),
+            identity: unknown(reason),
             boot_id: unknown(reason),
             services: unknown(reason),
             exit_reason: None,

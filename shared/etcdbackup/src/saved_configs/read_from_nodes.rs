@@ -36,7 +36,8 @@ pub async fn read_from_nodes(talos: &Talos) -> NodeConfigs {
     let survey = collect_survey(talos, &SurveyHints::default()).await;
     let specified = &talos.nodes;
     let is_wanted = |node: &&NodeSurvey| {
-        specified.is_empty() || specified.iter().any(|name| node.known_as.contains(name))
+        let leads_there = |name: &String| node.is_called(name) || node.is_reached_as(name);
+        specified.is_empty() || specified.iter().any(leads_there)
     };
     let nodes: Vec<&NodeSurvey> = survey.nodes.iter().filter(is_wanted).collect();
     let configs = nodes.iter().map(|node| talos.machine_config(&node.node));

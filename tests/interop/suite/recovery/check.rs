@@ -141,6 +141,7 @@ fn every_requested_resource_exists_in_talos() {
     assert_eq!(keys["severity"], "ok", "{keys}");
     let get = |(namespace, kind, id): (&str, &str, &str)| json!({"namespace": namespace, "type": kind, "id": id, "options": null});
     let resources = [
+        ("cluster", "Identities.cluster.talos.dev", "local"),
         ("cluster", "Infos.cluster.talos.dev", "current"),
         ("config", "MachineConfigs.config.talos.dev", "v1alpha1"),
         ("config", "MachineTypes.config.talos.dev", "machine-type"),
@@ -155,6 +156,7 @@ fn every_requested_resource_exists_in_talos() {
     let kinds = [
         ("cluster", "Members.cluster.talos.dev"),
         ("network", "OperatorSpecs.net.talos.dev"),
+        ("network-config", "AddressSpecs.net.talos.dev"),
         ("runtime", "VolumeStatuses.block.talos.dev"),
     ];
     assert_eq!(asked(&stubs, STATE, "List"), set(&kinds.map(list)));

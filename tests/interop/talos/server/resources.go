@@ -86,7 +86,7 @@ func (r *resources) of(ctx context.Context) (*server.State, error) {
 	return server.NewState(state), nil
 }
 
-// is returns the resources for machine type, status, time, cluster and etcd configuration.
+// is returns the resources for machine type, status, time, cluster, identity and etcd configuration.
 func (n *node) is() []resource.Resource {
 	kind := config.NewMachineType()
 	kind.SetMachineType(machine.TypeControlPlane)
@@ -108,6 +108,9 @@ func (n *node) is() []resource.Resource {
 	info := cluster.NewInfo()
 	*info.TypedSpec() = cluster.InfoSpec{ClusterID: "id of the cluster", ClusterName: "stubs"}
 
+	identity := cluster.NewIdentity(cluster.NamespaceName, cluster.LocalIdentity)
+	identity.TypedSpec().NodeID = "id of " + n.Machine.Hostname
+
 	spec := etcd.NewSpec(etcd.NamespaceName, etcd.SpecID)
 	*spec.TypedSpec() = etcd.SpecSpec{
 		Name:                  n.Machine.Hostname,
@@ -121,15 +124,20 @@ func (n *node) is() []resource.Resource {
 		},
 	}
 
-	return []resource.Resource{kind, status, clock, info, spec}
+	return []resource.Resource{kind, status, clock, info, identity, spec}
 }
 
 func (n *node) network() []resource.Resource {
 	name := network.NewHostnameStatus(network.NamespaceName, network.HostnameID)
 	*name.TypedSpec() = network.HostnameStatusSpec{Hostname: n.Machine.Hostname, Domainname: "example"}
 
+	own := netip.PrefixFrom(n.ip(), n.ip().BitLen())
+
 	addresses := network.NewNodeAddress(network.NamespaceName, network.NodeAddressRoutedID)
-	addresses.TypedSpec().Addresses = []netip.Prefix{netip.PrefixFrom(n.ip(), n.ip().BitLen())}
+	addresses.TypedSpec().Addresses = []netip.Prefix{own}
+
+	configured := network.NewAddressSpec(network.ConfigNamespaceName, network.LayeredID(network.ConfigPlatform, network.AddressID("eth0", own)))
+	*configured.TypedSpec() = network.AddressSpecSpec{Address: own, LinkName: "eth0", ConfigLayer: network.ConfigPlatform}
 
 	dhcp := network.NewOperatorSpec(network.NamespaceName, "dhcp4/eth0")
 	*dhcp.TypedSpec() = network.OperatorSpecSpec{Operator: network.OperatorDHCP4, LinkName: "eth0"}
@@ -141,7 +149,7 @@ func (n *node) network() []resource.Resource {
 		VIP:      network.VIPOperatorSpec{IP: netip.MustParseAddr(shared), GratuitousARP: true},
 	}
 
-	return []resource.Resource{name, addresses, dhcp, vip}
+	return []resource.Resource{name, addresses, configured, dhcp, vip}
 }
 
 func (n *node) volumes() []resource.Resource {

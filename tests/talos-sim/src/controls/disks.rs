@@ -86,6 +86,7 @@ impl Simulator {
             Replacement::OtherSecrets => Secrets::Foreign,
             Replacement::Maintenance => Secrets::None,
         };
+        one.machine().renew_identity();
         self.cluster.give_secrets(&one, secrets)?;
         self.start_node(node)
     }

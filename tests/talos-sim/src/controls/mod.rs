@@ -307,6 +307,13 @@ impl Simulator {
         )
     }
 
+    /// The node that has the VIP.
+    #[must_use]
+    pub fn vip_owner(&self) -> Option<usize> {
+        let mut nodes = self.cluster.nodes.iter();
+        nodes.position(|node| self.cluster.has_vip(node))
+    }
+
     /// Waits until the VIP has moved to a node with a healthy etcd, or is gone because there is none.
     ///
     /// # Errors

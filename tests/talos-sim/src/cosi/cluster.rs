@@ -4,7 +4,7 @@
 use talos_proto::common::NetIp;
 use talos_proto::cosi::resource::Resource;
 use talos_proto::talos::specs::{
-    ClusterInfoSpec, ClusterMemberSpec, EndpointSpec, cluster_member_spec,
+    ClusterInfoSpec, ClusterMemberSpec, EndpointSpec, IdentitySpec, cluster_member_spec,
 };
 
 use super::Maker;
@@ -24,6 +24,12 @@ pub(super) fn info(maker: &Maker<'_>) -> Vec<Resource> {
     vec![maker.make("current", &message, yaml)]
 }
 
+pub(super) fn identity(maker: &Maker<'_>) -> Vec<Resource> {
+    let node_id = maker.node.machine().identity.clone();
+    let yaml = format!("nodeId: {node_id}\n");
+    vec![maker.make("local", &IdentitySpec { node_id }, yaml)]
+}
+
 pub(super) fn members(maker: &Maker<'_>) -> Vec<Resource> {
     let known = maker.cluster.known_to(maker.node);
     known.iter().map(|node| member(maker, node)).collect()
@@ -38,21 +44,33 @@ fn member(maker: &Maker<'_>, node: &Node) -> Resource {
             api_server_port: 6443,
         });
     let claimed = node.claimed_name.get().cloned();
+    let node_id = node.machine().identity.clone();
+
+    let mut addresses = Vec::from_iter(claimed.is_none().then(|| node.address()));
+    if claimed.is_none() && maker.cluster.has_published_vip(node) {
+        addresses.push(maker.cluster.shared.vip);
+    }
+    let list: String = addresses
+        .iter()
+        .map(|address| format!("    - {address}\n"))
+        .collect();
+
     let message = ClusterMemberSpec {
-        node_id: node.name.clone(),
-        addresses: match claimed {
-            Some(_) => Vec::new(),
-            None => vec![ip(node)],
-        },
+        node_id: node_id.clone(),
+        addresses: addresses
+            .iter()
+            .map(|address| NetIp {
+                ip: address.octets().to_vec(),
+            })
+            .collect(),
         hostname: claimed.unwrap_or_else(|| node.name.clone()),
         machine_type: number as i32,
         operating_system: system.clone(),
         control_plane,
     };
     let mut yaml = format!(
-        "nodeId: {0}\naddresses:\n    - {1}\nhostname: {0}\nmachineType: {name}\noperatingSystem: {system}\n",
-        node.name,
-        node.address()
+        "nodeId: {node_id}\naddresses:\n{list}hostname: {}\nmachineType: {name}\noperatingSystem: {system}\n",
+        node.name
     );
     if node.is_control_plane() {
         yaml += "controlPlane:\n    port: 6443\n";

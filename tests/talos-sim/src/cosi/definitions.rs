@@ -34,7 +34,7 @@ const fn public(
     }
 }
 
-static DEFINITIONS: [Definition; 17] = [
+static DEFINITIONS: [Definition; 19] = [
     public(
         "MachineTypes.config.talos.dev",
         "config",
@@ -84,6 +84,12 @@ static DEFINITIONS: [Definition; 17] = [
         &[("Addresses", "{.addresses}")],
         machine::addresses,
     ),
+    public(
+        "AddressSpecs.net.talos.dev",
+        "network-config",
+        &[],
+        machine::address_specs,
+    ),
     Definition {
         is_sensitive: true,
         ..public(
@@ -118,6 +124,12 @@ static DEFINITIONS: [Definition; 17] = [
             ("Cluster Name", "{.clusterName}"),
         ],
         cluster::info,
+    ),
+    public(
+        "Identities.cluster.talos.dev",
+        "cluster",
+        &[("ID", "{.nodeId}")],
+        cluster::identity,
     ),
     public(
         "Endpoints.kubernetes.talos.dev",
@@ -180,6 +192,7 @@ impl Definition {
     fn display(&self) -> &'static str {
         let plural = self.kind.split('.').next().unwrap_or(self.kind);
         match plural.strip_suffix("es") {
+            Some("Identiti") => "Identity",
             Some(stem) if stem.ends_with("Status") || stem.ends_with("Address") => stem,
             _ => plural.strip_suffix('s').unwrap_or(plural),
         }

@@ -6,9 +6,9 @@ use talos_proto::common::{NetIp, NetIpPrefix};
 use talos_proto::cosi::resource::Resource;
 use talos_proto::machine::machine_status_event::MachineStage;
 use talos_proto::talos::specs::{
-    ArgValues, EtcdMemberSpec, EtcdPkiStatusSpec, EtcdSpec, HostnameStatusSpec, MachineConfigSpec,
-    MachineStatusSpec, MachineType, MachineTypeSpec, NodeAddressSpec, OperatorSpec, ServiceSpec,
-    TimeStatusSpec, machine_status_spec, operator_spec,
+    AddressSpec, ArgValues, EtcdMemberSpec, EtcdPkiStatusSpec, EtcdSpec, HostnameStatusSpec,
+    MachineConfigSpec, MachineStatusSpec, MachineType, MachineTypeSpec, NodeAddressSpec,
+    OperatorSpec, ServiceSpec, TimeStatusSpec, machine_status_spec, operator_spec,
 };
 
 use super::Maker;
@@ -185,14 +185,39 @@ pub(super) fn shared_address(maker: &Maker<'_>) -> Vec<Resource> {
     vec![maker.make("vip/eth0", &message, yaml)]
 }
 
-/// Only the first two lists contain the VIP, on the node that has it.
+/// The addresses that Talos has configured. An ID starts with the source of the address
+/// (`controllers/network/operator_spec.go`).
+pub(super) fn address_specs(maker: &Maker<'_>) -> Vec<Resource> {
+    let make = |source: &str, address: Ipv4Addr, prefix_length: i32| {
+        let message = AddressSpec {
+            address: Some(NetIpPrefix {
+                ip: address.octets().to_vec(),
+                prefix_length,
+            }),
+            link_name: "eth0".to_owned(),
+        };
+        let id = format!("{source}/eth0/eth0/{address}/{prefix_length}");
+        let yaml = format!("address: {address}/{prefix_length}\nlinkName: eth0\n");
+        maker.make(&id, &message, yaml)
+    };
+
+    let mut specs = vec![make("dhcp4", maker.node.address(), 24)];
+    if maker.cluster.has_vip(maker.node) {
+        specs.push(make("vip", maker.cluster.shared.vip, 32));
+    }
+    specs
+}
+
+/// On the node that has the VIP, it is an address like any other
+/// (`controllers/network/node_address.go`). Only the default address stays as it was at the boot.
 pub(super) fn addresses(maker: &Maker<'_>) -> Vec<Resource> {
-    let own = (maker.node.address(), 24);
-    let owner = maker.cluster.vip_owner();
-    let vip = owner.filter(|owner| owner.name == maker.node.name);
-    let vip = vip.map(|_| (maker.cluster.shared.vip, 32));
+    // Discovery lists the routed addresses, so a node that claims only a name has none.
+    let has_address = maker.node.claimed_name.get().is_none();
+    let own = has_address.then(|| (maker.node.address(), 24));
+    let has_vip = maker.cluster.has_vip(maker.node);
+    let vip = has_vip.then_some((maker.cluster.shared.vip, 32));
     let make = |id: &str, vip: Option<(Ipv4Addr, i32)>| {
-        let addresses = std::iter::once(own).chain(vip);
+        let addresses = own.into_iter().chain(vip);
         let prefix = |(address, prefix_length): (Ipv4Addr, i32)| NetIpPrefix {
             ip: address.octets().to_vec(),
             prefix_length,
@@ -208,7 +233,7 @@ pub(super) fn addresses(maker: &Maker<'_>) -> Vec<Resource> {
         make("accumulative", vip),
         make("current", vip),
         make("default", None),
-        make("routed", None),
+        make("routed", vip),
     ]
 }
 
@@ -230,7 +255,9 @@ pub(super) async fn etcd_member(maker: &Maker<'_>) -> Option<Resource> {
 /// The resource does not exist without a suitable address for etcd.
 pub(super) fn etcd_spec(maker: &Maker<'_>) -> Vec<Resource> {
     let node = maker.node;
-    if !node.runs_etcd() || node.machine().is_held_up(HeldUp::Address) {
+    let lacks_address =
+        node.claimed_name.get().is_some() || node.machine().is_held_up(HeldUp::Address);
+    if !node.runs_etcd() || lacks_address {
         return Vec::new();
     }
     let version = maker.cluster.version;

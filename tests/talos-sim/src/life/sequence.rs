@@ -152,6 +152,7 @@ impl Life {
     /// Orders that arrived during the sequence are lost, except those for the power.
     fn after(&self, sequence: &Sequence, orders: &mut UnboundedReceiver<Order>) -> Next {
         if sequence.wipe.state && !self.node.machine().keeps_disk {
+            self.node.machine().renew_identity();
             self.cluster.give_secrets(&self.node, Secrets::None).ok();
         }
         let stays_down = std::mem::take(&mut self.node.machine().stays_down);

@@ -50,7 +50,7 @@ async fn the_vip_moves_to_another_node_and_disappears_without_a_quorum() {
     let owner = names.iter().position(|name| *name == first).unwrap();
     let next = names[usize::from(owner == 0)];
     let channel = connect(&simulator, &vip).await.unwrap();
-    for (id, count) in [("current", 2), ("routed", 1)] {
+    for (id, count) in [("current", 2), ("routed", 2), ("default", 1)] {
         let kind = "NodeAddresses.net.talos.dev";
         let addresses: NodeAddressSpec = get(channel.clone(), kind, id).await.unwrap();
         assert_eq!(addresses.addresses.len(), count, "{id}");

@@ -98,7 +98,7 @@ pub async fn bootstrap(
     check_takeover(seen, target, request.facts)?;
     warn_about_lost_nodes(seen, target, request.facts, observer);
     report_time_left(target, observer);
-    let node = talos.connect_node(&target.node).await?;
+    let node = target.target_machine()?.connect(talos).await?;
     let earlier = node.file(UPLOADED_SNAPSHOT).await?;
     // This takes a while, so it is done before the claim: others wait only a moment for an upload.
     let snapshot = prepare_upload(request).await?;

@@ -4,6 +4,7 @@
 //! cluster that the operator discards is wiped at once. [`plan_wipe()`] decides what may be wiped.
 
 mod check_local_data;
+mod discard;
 mod plan;
 mod plan_wipe;
 mod watch_reset;
@@ -41,7 +42,7 @@ pub fn not_empty(survey: &Survey) -> Vec<String> {
 /// Wipes the nodes of the plan, and waits until they are back. `note` receives the progress.
 ///
 /// # Errors
-/// A node refused the reset, or is not back after `limit`.
+/// A node refused the reset, is not back after `limit`, or another machine has its address.
 pub async fn wipe(
     talos: &Talos,
     plan: &WipePlan,
@@ -70,12 +71,12 @@ async fn wipe_node(
 ) -> Result<(), Failure> {
     let WipeStep { title, place, .. } = step;
     // While the first node was wiped, others may have come back.
-    if works_again(plan, &probe_node(talos, &step.node).await) {
+    if works_again(plan, &probe_node(talos, &step.target.address).await) {
         let what = format!("node {title} was not wiped, because etcd works there again");
         let check = [Command::new("talosctl-recover-check")];
         return Err(Failure::new(Exit::No, what).hint(Advice::new("check the cluster", check)));
     }
-    let node = talos.connect_node(&step.node).await?;
+    let node = step.target.connect(talos).await?;
     let before = boot_id(&node).await?;
     // Without events, the wipe is only less talkative.
     let events = node.events(limit).await;
@@ -102,7 +103,7 @@ fn works_again(plan: &WipePlan, node: &NodeSurvey) -> bool {
     !has_quorum && Condition::of_member(node, std::slice::from_ref(node)) == Condition::Voting
 }
 
-/// Waits until the node has rebooted and is empty. Unless the cluster is discarded, the node may
+/// Waits until the same machine has rebooted and is empty. Unless the cluster is discarded, the node may
 /// also have rejoined it by then.
 async fn wait_until_back(
     talos: &Talos,
@@ -115,7 +116,11 @@ async fn wait_until_back(
     let mut rebooted = false;
     while Instant::now() < deadline {
         sleep(POLL_INTERVAL).await;
-        let seen = probe_node(talos, &step.node).await;
+        let seen = probe_node(talos, &step.target.address).await;
+        let Some(identity) = seen.identity.get() else {
+            continue;
+        };
+        step.target.check_identity(identity)?;
         if !seen.boot_id.is_and(|boot| boot != boot_before) {
             continue;
         }
@@ -143,7 +148,7 @@ async fn wait_until_back(
     };
     Err(Failure::new(Exit::Temporary, what).hint(format!(
         "check `talosctl -n {0} service etcd` and `talosctl -n {0} dmesg`, then run this again",
-        step.node
+        step.target.address
     )))
 }
 

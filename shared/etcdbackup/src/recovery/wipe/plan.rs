@@ -1,6 +1,7 @@
 //! The nodes and partitions to wipe.
 
 use crate::recovery::local_data::LocalLoss;
+use crate::recovery::own_address::TargetMachine;
 use talos_client::EtcdPartition;
 
 /// The nodes and partitions to wipe.
@@ -24,8 +25,8 @@ pub struct WipePlan {
 /// The wipe of one node.
 #[derive(Debug, Clone, PartialEq)]
 pub struct WipeStep {
-    /// Address for Talos calls.
-    pub node: String,
+    /// The machine that is wiped, and that has to come back.
+    pub target: TargetMachine,
     /// Name and address for messages.
     pub title: String,
     /// Name and all addresses.

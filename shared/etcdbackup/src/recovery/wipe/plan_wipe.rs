@@ -15,6 +15,7 @@ use super::super::survey::{NodeSurvey, Survey};
 use super::super::verdict::{Judgement, Verdict};
 use super::super::way_back::PERMITTED;
 use super::check_local_data::check_local_data;
+use super::discard::check_discard;
 use super::plan::{WipePlan, WipeStep};
 use crate::advice::{Advice, Command};
 use crate::failure::{Exit, Failure};
@@ -54,23 +55,32 @@ pub fn plan_wipe(
             _ => targets.push(node),
         }
     }
+
+    let cluster = survey.cluster_name()?;
+    if let Some(typed) = request.discard_cluster {
+        check_cluster_name(typed, &cluster)?;
+    }
+    let has_quorum = matches!(
+        judgement.verdict,
+        Verdict::Healthy | Verdict::Degraded | Verdict::New
+    );
+    // An interrupted wipe is run again with the same flags, and may find no quorum anymore.
+    let is_discarded = has_quorum && request.discard_cluster.is_some();
+
     if !targets.is_empty() {
         check_cluster(survey, judgement, request, &targets)?;
     }
-    check_databases(survey, &targets, request)?;
+    check_databases(survey, &targets, request, is_discarded)?;
+
     let steps = targets.iter().map(|node| step(node, request));
     let wipe: Vec<WipeStep> = steps.collect::<Result<_, Failure>>()?;
     if !request.lose_local_data {
         check_local_data(&targets, request.facts)?;
     }
     Ok(WipePlan {
-        cluster: survey.cluster_name()?,
-        at_once: request.discard_cluster.is_some(),
-        rejoins: request.discard_cluster.is_none()
-            && matches!(
-                judgement.verdict,
-                Verdict::Healthy | Verdict::Degraded | Verdict::New
-            ),
+        cluster,
+        at_once: is_discarded,
+        rejoins: has_quorum && !is_discarded,
         wipe,
         empty,
         backup: request.facts.name.clone(),
@@ -88,7 +98,7 @@ fn check_cluster(
             Err(may_lose_data(survey, judgement))
         }
         Verdict::Healthy | Verdict::Degraded | Verdict::New => match request.discard_cluster {
-            Some(typed) => check_cluster_name(typed, &survey.cluster_name()?),
+            Some(_) => check_discard(survey, targets, request.facts),
             None => check_keeps_quorum(survey, targets, request.facts),
         },
         Verdict::Salvageable | Verdict::Lost | Verdict::AwaitingBootstrap => Ok(()),
@@ -183,14 +193,20 @@ fn check_databases(
     survey: &Survey,
     targets: &[&NodeSurvey],
     request: &WipeRequest<'_>,
+    is_discarded: bool,
 ) -> Result<(), Failure> {
+    let given_up: Vec<&NodeSurvey> = request
+        .lose_database
+        .iter()
+        .map(|name| survey.specified_node("--lose-database", name))
+        .collect::<Result<_, _>>()?;
+
     let is_split = find_problems(survey) == [MemberProblem::TwoClusters];
     let members = survey.nodes.iter().find_map(|node| node.members.get());
-    let discarded = members.filter(|_| request.discard_cluster.is_some() && !is_split);
+    let discarded = members.filter(|_| is_discarded && !is_split);
     let is_given_up = |node: &NodeSurvey| {
-        let mut names = request.lose_database.iter();
         let mut members = discarded.into_iter().flatten();
-        names.any(|name| node.is_called(name)) || members.any(|member| node.is_member(member))
+        given_up.contains(&node) || members.any(|member| node.is_member(member))
     };
     let (mut reasons, mut names) = (Vec::new(), Vec::new());
     for node in targets {
@@ -263,7 +279,7 @@ fn step(node: &NodeSurvey, request: &WipeRequest<'_>) -> Result<WipeStep, Failur
         EtcdPartition::Ephemeral => LocalLoss::find(node, Some(request.facts)),
     };
     Ok(WipeStep {
-        node: node.node.clone(),
+        target: node.target_machine()?,
         title: node.title(),
         machine: node.title_with_addresses(),
         place,
@@ -340,6 +356,50 @@ mod tests {
         let both = (&[FIRST, SECOND][..], &[][..]);
         let refused = refusal(&cluster, &file(), both, Some("prod"));
         assert!(refused.contains("may have a newer"), "{refused}");
+    }
+
+    #[test]
+    fn the_name_of_a_discarded_cluster_is_checked_in_every_state() {
+        for nodes in [
+            [Is::Voting; 3],
+            [Is::Leaderless, Is::Waiting, Is::Lost],
+            [Is::Waiting; 3],
+        ] {
+            let refused = refusal(&survey(&nodes), &file(), (&[FIRST], &[FIRST]), Some("dev"));
+            assert!(refused.contains("is named `prod`"), "{nodes:?}: {refused}");
+        }
+    }
+
+    #[test]
+    fn without_a_quorum_discarding_turns_off_no_guard() {
+        let mut cluster = survey(&[Is::Leaderless, Is::Waiting, Is::Lost]);
+        cluster.nodes[0].cluster_name = Observed::Is("prod".to_owned());
+        let nodes = [FIRST.to_owned()];
+        let plan = |lose_database: &[String], discard_cluster| {
+            let request = WipeRequest {
+                nodes: &nodes,
+                facts: &file(),
+                lose_local_data: false,
+                lose_database,
+                discard_cluster,
+            };
+            plan_wipe(&cluster, &reach_verdict(&cluster), &request).ok()
+        };
+
+        assert!(plan(&nodes, None).is_some());
+        assert_eq!(plan(&nodes, Some("prod")), plan(&nodes, None));
+        assert_eq!(plan(&[], Some("prod")), None);
+    }
+
+    #[test]
+    fn a_host_name_of_two_machines_names_neither() {
+        let mut cluster = survey(&[Is::DatabaseOnly, Is::DatabaseOnly, Is::Lost]);
+        cluster.nodes[1].hostname = Some("cp-1".to_owned());
+
+        for names in [(&["cp-1"][..], &[FIRST][..]), (&[FIRST], &["cp-1"])] {
+            let refused = refusal(&cluster, &file(), names, None);
+            assert!(refused.starts_with("several nodes are called"), "{refused}");
+        }
     }
 
     /// The backup is from the time between two restores on the same node.

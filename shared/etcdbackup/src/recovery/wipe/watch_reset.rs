@@ -56,7 +56,7 @@ fn failure(event: &NodeEvent, step: &WipeStep) -> Option<Failure> {
     if sequence != "reset" {
         return None;
     }
-    let WipeStep { node, title, .. } = step;
+    let WipeStep { target, title, .. } = step;
     Some(if *locked {
         let what = format!("node {title} did not start the reset: {text}");
         Failure::new(Exit::Temporary, what).hint(
@@ -65,20 +65,25 @@ fn failure(event: &NodeEvent, step: &WipeStep) -> Option<Failure> {
     } else {
         let what = format!("the reset of node {title} failed: {text}");
         Failure::new(Exit::Unreachable, what).hint(format!(
-            "check `talosctl -n {node} dmesg`, then run this again: it skips empty nodes"
+            "check `talosctl -n {} dmesg`, then run this again: it skips empty nodes",
+            target.address
         ))
     })
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::super::own_address::TargetMachine;
     use super::*;
     use talos_client::EtcdPartition;
 
     #[test]
     fn only_a_failed_reset_is_an_error() {
         let step = WipeStep {
-            node: "a".to_owned(),
+            target: TargetMachine {
+                address: "a".to_owned(),
+                identity: "machine".to_owned(),
+            },
             title: "cp-1 (a)".to_owned(),
             machine: "cp-1 (a)".to_owned(),
             place: EtcdPartition::Ephemeral,

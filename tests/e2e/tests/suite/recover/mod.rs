@@ -5,6 +5,7 @@ mod damaged;
 mod document;
 mod local_volumes;
 mod new_cluster;
+mod own_address;
 mod pages;
 mod quiet;
 mod restore;
@@ -13,6 +14,7 @@ mod scenarios;
 mod takeover;
 mod talosconfig_forms;
 mod wiping;
+mod wrong_names;
 
 use std::collections::BTreeSet;
 use std::process::Output;
