@@ -141,6 +141,19 @@ fn steady_json(world: &World, told: &str) -> String {
 }
 
 #[test]
+fn a_ping_url_from_a_pipe_gets_both_pings() {
+    let (url, heard) = listener("200 OK");
+
+    let run = serving().shell(&format!(
+        "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --ping-url-file <(echo {url}/u)"
+    ));
+
+    assert_eq!(code(&run), 0);
+    assert_eq!(next(&heard).0, "POST /u/start HTTP/1.1");
+    assert_eq!(next(&heard).0, "POST /u HTTP/1.1");
+}
+
+#[test]
 fn a_failed_run_is_reported_with_the_end_of_its_log() {
     let world = serving();
     let (url, heard) = listener("200 OK");
