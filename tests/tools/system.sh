@@ -52,26 +52,44 @@ install_command() { # program...
 # Downloads a file that is listed in `downloads`, and refuses it when its SHA-256 differs.
 download() { # name file
 	machine=$(uname -m)
-	while read -r name architecture sha256 url; do
+	while read -r name architecture sha256 location; do
 		[ "$name:$architecture" != "$1:$machine" ] || break
 	done <"${here:?}/downloads"
-	[ -n "$url" ] || fail "there is no download of $1 for $machine" "install $1 yourself"
-	echo "downloading $url" >&2
-	if has curl; then
-		curl --fail --silent --show-error --location --proto-redir '=https' \
-			--connect-timeout 5 --max-time "$limit" --output "$2" "$url"
-	else
-		timeout "$limit" wget -q -O "$2" "$url"
-	fi || return
+	[ -n "$location" ] || fail "there is no download of $1 for $machine" "install $1 yourself"
+
+	echo "downloading $location" >&2
+	case $location in
+	pool/*) download_from_apt_archive "$location" "$2" ;;
+	*) download_url "$location" "$2" ;;
+	esac || return
+
 	actual=$(sha256sum "$2")
 	actual=${actual%% *}
 	[ "$actual" = "$sha256" ] || {
 		rm -f "$2"
-		fail "refused $url: its SHA-256 is $actual instead of $sha256" \
+		fail "refused $location: its SHA-256 is $actual instead of $sha256" \
 			"check whether a proxy replaced the file, then run the command again"
 	}
 }
 
-download_failed() {
-	fail "could not download $url" "check this machine's internet access, then run the command again"
+download_url() { # url file
+	if has curl; then
+		curl --fail --silent --show-error --location --proto-redir '=https' \
+			--connect-timeout 5 --max-time "$limit" --output "$2" "$1"
+	else
+		timeout "$limit" wget -q -O "$2" "$1"
+	fi
+}
+
+# Tries each archive that apt is configured with. apt's own downloader knows the machine's mirror
+# lists, proxies and logins.
+download_from_apt_archive() { # path file
+	has apt-get || return
+	# shellcheck disable=SC2016 # apt expands it
+	for archive in $(apt-get indextargets --no-release-info --format '$(REPO_URI)' | uniq); do
+		rm -f "$2"
+		PATH=$PATH:/usr/lib/apt timeout "$limit" apt-helper download-file "$archive$1" "$2" \
+			>/dev/null 2>&1 && return
+	done
+	return 1
 }

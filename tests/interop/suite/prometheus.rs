@@ -207,7 +207,7 @@ fn every_alert_fires_at_the_right_time() {
     let cases = cases();
     fs::write(folder.path().join("tests.yml"), unit_tests(&cases)).unwrap();
     let promtool = || {
-        let mut command = other(&tool("prometheus/promtool"));
+        let mut command = other(&tool("promtool/promtool"));
         command.current_dir(folder.path());
         command
     };

@@ -20,7 +20,7 @@ fn the_documented_sealed_secret_contains_the_credentials() {
     let mut blocks = blocks("docs/install.md").into_iter();
     let block = blocks.find(|block| block.contains("kubeseal")).unwrap();
     // Otherwise kubeseal fetches the certificate from the controller in the cluster.
-    let kubeseal = tool("sealed-secrets/kubeseal");
+    let kubeseal = tool("kubeseal/kubeseal");
     let certificate = fixture("tls.crt");
     let kubeseal_here = format!("{} --cert {} ", kubeseal.display(), certificate.display());
     ok(&world.shell(&block.replace("kubeseal ", &kubeseal_here)));

@@ -13,7 +13,7 @@ use super::downloads::{Files, serve};
 
 /// Programs that every Linux system has, or that `make` could not run without.
 const BASIC: &str = "bash cat chmod cp dirname env find flock grep gzip head id ln ls make mkdir \
-    mktemp mv rm sed sh sha256sum sort tail tar timeout touch tr uname";
+    mktemp mv rm sed sh sha256sum sort tail tar timeout touch tr uname uniq";
 
 const RUSTUP_INIT: &str = include_str!("rustup-init");
 
@@ -68,6 +68,19 @@ impl Machine {
         fs::set_permissions(&file, Permissions::from_mode(0o755)).unwrap();
     }
 
+    /// Adds apt with two archives. Only the second one is a mirror of Debian.
+    pub(super) fn add_apt(&self) {
+        let server = fs::read_to_string(self.path("server")).unwrap();
+        let archives = format!("echo {server}/other/; echo {server}/mirror/");
+        self.add_program("apt-get", &archives);
+        self.add_program(
+            "apt-helper",
+            r#"curl -fso "$3" "$2" || wget -qO "$3" "$2""#,
+        );
+        // The stand-ins for packages are tar archives.
+        self.add_program("dpkg", r#"exec tar -xzf "$2" -C "$3""#);
+    }
+
     pub(super) fn remove_program(&self, name: &str) {
         fs::remove_file(self.path("bin").join(name)).unwrap();
     }
@@ -106,12 +119,25 @@ impl Machine {
             .iter()
             .map(|(name, content)| (name.clone(), self.sha256(content)))
             .collect();
+        let mirrored = |(name, content): (String, Vec<u8>)| {
+            if name.starts_with("debian-") {
+                (format!("mirror/pool/{name}"), content)
+            } else {
+                (name, content)
+            }
+        };
+        let files = files.into_iter().map(mirrored).collect();
         let address = serve(files, Arc::clone(&self.requests));
         let machine = text(&Command::new("uname").arg("-m").output().unwrap().stdout);
         let machine = machine.trim();
-        let rows = digests
-            .iter()
-            .map(|(name, digest)| format!("{name} {machine} {digest} http://{address}/{name}\n"));
+        let rows = digests.iter().map(|(name, digest)| {
+            if name.starts_with("debian-") {
+                format!("{name} {machine} {digest} pool/{name}\n")
+            } else {
+                format!("{name} {machine} {digest} http://{address}/{name}\n")
+            }
+        });
+        fs::write(self.path("server"), format!("http://{address}")).unwrap();
         fs::write(
             self.checkout("tests/tools/downloads"),
             rows.collect::<String>(),

@@ -50,10 +50,9 @@ fn a_download_with_a_wrong_digest_is_refused() {
 }
 
 #[test]
-fn debian_packages_replace_releases_whose_host_failed_once() {
+fn packages_from_the_mirror_of_apt_replace_releases_whose_host_failed_once() {
     let machine = Machine::start();
-    // The stand-ins for packages are tar archives.
-    machine.add_program("dpkg", r#"exec tar -xzf "$2" -C "$3""#);
+    machine.add_apt();
     let list = machine.checkout("tests/tools/downloads");
     let rows = fs::read_to_string(&list).unwrap();
     let rows = rows.replace("/etcd-3.5\n", "/gone\n");
@@ -63,11 +62,13 @@ fn debian_packages_replace_releases_whose_host_failed_once() {
     let requests = [
         "rustup-gnu",
         "gone",
-        "debian-etcd-server-3.5",
-        "debian-etcd-client-3.5",
-        "debian-age",
+        "mirror/pool/debian-etcd-server-3.5",
+        "mirror/pool/debian-etcd-client-3.5",
+        "mirror/pool/debian-age",
     ];
-    assert_eq!(machine.take_requests(), requests);
+    let mut made = machine.take_requests();
+    made.retain(|request| !request.starts_with("other/"));
+    assert_eq!(made, requests);
 }
 
 #[test]
@@ -161,11 +162,16 @@ fn downloads_are_pinned_for_both_architectures_and_use_https() {
         };
         assert_eq!((intel[0], intel[1], arm[1]), (arm[0], "x86_64", "aarch64"));
         for row in pair {
-            let [_, _, digest, url] = row[..] else {
+            let [name, _, digest, location] = row[..] else {
                 panic!("not four fields: {row:?}");
             };
             assert!(digest.len() == 64 && digest.bytes().all(|byte| byte.is_ascii_hexdigit()));
-            assert!(url.starts_with("https://"), "{url}");
+            let start = if name.starts_with("debian-") {
+                "pool/"
+            } else {
+                "https://"
+            };
+            assert!(location.starts_with(start), "{location}");
         }
     }
 }
