@@ -1,0 +1,143 @@
+//! A restore uploads a rewritten store. It is checked first, and a drill compares etcd with the backup.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{PermissionsExt, symlink};
+
+use e2e::etcd::Etcd;
+use e2e::terminal::Terminal;
+use e2e::{World, text, tool};
+use etcd_snapshot::etcd::{KeyValue, Revision};
+use etcd_snapshot::store_writer::{Decision, StoreWriter};
+use jiff::Timestamp;
+
+use crate::recovery::steps::{backed_up, changes, forget};
+use crate::support::{code, ok, refused, serving};
+
+const NOW: &str = "2027-12-17T00:00:00Z";
+
+/// Creates `db.snapshot` with 50 keys of an application, and the lease of an API server.
+fn with_snapshot() -> World {
+    let etcd = Etcd::start("3.5", &[]);
+    etcd.put_all((0..50).map(|number| (format!("/app/masterleases/{number}"), "data".to_owned())));
+    etcd.ctl(&["put", "/registry/masterleases/10.0.0.2", "address"]);
+
+    let world = serving();
+    fs::copy(etcd.save("db.snapshot"), world.path("db.snapshot")).unwrap();
+    world
+}
+
+fn rewritten(world: &World, decide: impl FnMut(&KeyValue<'_>) -> Decision) -> Vec<u8> {
+    let snapshot = fs::read(world.path("db.snapshot")).unwrap();
+    let mut store = Vec::new();
+    StoreWriter::plan(&*snapshot, NOW.parse().unwrap(), decide)
+        .unwrap()
+        .write_to(&mut store)
+        .unwrap();
+    store
+}
+
+/// Writes `db.snapshot` with other bytes in place of `old`, and with a correct digest.
+fn forge(world: &World, snapshot: &[u8], old: &[u8], new: &[u8]) {
+    let mut pages = snapshot[..snapshot.len() - 32].to_vec();
+    while let Some(start) = pages.windows(old.len()).position(|bytes| bytes == old) {
+        pages[start..][..new.len()].copy_from_slice(new);
+    }
+    fs::write(world.path("db.snapshot"), &pages).unwrap();
+
+    let digest = text(&world.shell("sha256sum db.snapshot").stdout);
+    pages.extend((0..32).map(|byte| u8::from_str_radix(&digest[2 * byte..][..2], 16).unwrap()));
+    fs::write(world.path("db.snapshot"), pages).unwrap();
+}
+
+#[test]
+fn a_drill_accounts_for_every_key_of_the_backup() {
+    let world = with_snapshot();
+    let etcd = tool("etcd-3.5/etcd").display().to_string();
+
+    let drilled = world.ours(
+        "talosctl-snapshot-inspect",
+        &["drill", "db.snapshot", "--etcd", &etcd],
+    );
+
+    ok(&drilled);
+    let shown = text(&drilled.stdout);
+    assert!(shown.contains("50 of 51 as in the backup"), "{shown}");
+}
+
+/// The number of keys is right, so only a comparison with the backup shows which one is wrong.
+#[test]
+fn a_drill_names_a_key_that_etcd_serves_with_another_value() {
+    let world = with_snapshot();
+    let faulty = rewritten(&world, |record| match record.key {
+        b"/app/masterleases/7" => Decision::Replace(b"other".to_vec()),
+        b"/registry/masterleases/10.0.0.2" => Decision::LeaveOut,
+        _ => Decision::Keep,
+    });
+    fs::write(world.path("faulty"), faulty).unwrap();
+
+    let script = format!(
+        "#!/bin/sh\n[ \"$2\" != restore ] || cp {} \"$3\"\nexec {} \"$@\"\n",
+        world.path("faulty").display(),
+        tool("etcd-3.5/etcdutl").display()
+    );
+    fs::write(world.path("etcdutl"), script).unwrap();
+    fs::set_permissions(world.path("etcdutl"), Permissions::from_mode(0o755)).unwrap();
+    symlink(tool("etcd-3.5/etcd"), world.path("etcd")).unwrap();
+
+    let drilled = world.shell(&format!(
+        "ETCDBACKUP_TEST_CLOCK={NOW} talosctl-snapshot-inspect drill db.snapshot --etcd $PWD/etcd"
+    ));
+
+    let shown = text(&drilled.stdout) + &text(&drilled.stderr);
+    assert_eq!(code(&drilled), 1, "{shown}");
+    assert!(shown.contains("`/app/masterleases/7`"), "{shown}");
+}
+
+#[test]
+fn pull_writes_no_store_that_fails_its_check() {
+    let world = with_snapshot();
+    let snapshot = fs::read(world.path("db.snapshot")).unwrap();
+    // No key can have version 0.
+    let [intact, impossible] = [b"\x20\x01\x2a\x07address", b"\x20\x00\x2a\x07address"];
+    forge(&world, &snapshot, intact, impossible);
+    ok(&world.shell("talosctl-snapshot-push -f db.snapshot s3://backups/prod -R recipients.txt"));
+
+    for output in ["-o bumped", ""] {
+        let pulled = world.shell(&format!(
+            "talosctl-snapshot-pull s3://backups/prod -i key.txt --bump-revision {output}"
+        ));
+
+        refused(&pulled, 65, "impossible revisions");
+        assert!(pulled.stdout.is_empty() && !world.path("bumped").exists());
+    }
+}
+
+#[test]
+fn a_snapshot_that_cannot_be_rewritten_is_noticed_before_the_wipe() {
+    let world = backed_up();
+    let now = NOW.parse::<Timestamp>().unwrap().as_microsecond();
+    let [raised, highest] = [now, i64::MAX - 5].map(|main| Revision { main, sub: 0 }.to_bytes());
+    let store = rewritten(&world, |_| Decision::Keep);
+    forge(&world, &store, &raised, &highest);
+
+    world.talos.wipe_nodes(0..3).unwrap();
+    for node in 0..3 {
+        world.talos.await_etcd(node, "Preparing").unwrap();
+    }
+    forget(&world);
+
+    let wipe = world.shell(&format!(
+        "talosctl-recover-wipe -n {} --restore-from db.snapshot --dry-run",
+        world.talos.address(0)
+    ));
+    let warnings = text(&wipe.stderr);
+    assert!(warnings.contains("--keep-revision"), "{warnings}");
+
+    let (status, transcript) =
+        Terminal::start(&world, "talosctl-recover-guide", &["db.snapshot"]).end();
+    assert_eq!(status.code(), Some(65), "{transcript}");
+    assert!(transcript.contains("--keep-revision"), "{transcript}");
+    // This step comes before the wipe.
+    assert!(!transcript.contains("Check the nodes"), "{transcript}");
+    assert_eq!(changes(&world), []);
+}
