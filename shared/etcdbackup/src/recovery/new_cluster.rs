@@ -14,6 +14,9 @@ const FEW_ENTRIES: u64 = 20_000;
 const SMALL: u64 = 16 * 1024 * 1024;
 /// Age up to which a cluster counts as new, in seconds.
 const YOUNG: i64 = 24 * 60 * 60;
+/// Seconds by which a file can seem to be from the future. Talos reports boot time and uptime in whole
+/// seconds, and a survey reads the clock before the directory.
+const CLOCK_LAG: i64 = 60;
 
 /// Why the etcd of this cluster seems to have lost its data. None: it has its data, or was restored.
 pub(super) fn find_new_cluster(survey: &Survey) -> Option<String> {
@@ -50,5 +53,5 @@ fn data_age(node: &NodeSurvey) -> Option<i64> {
     let created = node.storage.data.get()?.created()?;
     let now = node.clock.get()?.now.get()?;
     let age = now.as_second() - created.as_second();
-    (age >= 0).then_some(age)
+    (age >= -CLOCK_LAG).then_some(age.max(0))
 }

@@ -271,6 +271,26 @@ fn new_cluster() -> Survey {
 }
 
 #[test]
+fn an_empty_etcd_is_not_healthy_in_its_first_seconds() {
+    let mut cluster = new_cluster();
+    for node in &mut cluster.nodes {
+        let created = node
+            .storage
+            .data
+            .get()
+            .and_then(crate::recovery::DataDirectory::created);
+        if let (Some(created), Observed::Is(clock)) = (created, &mut node.clock) {
+            clock.now = Observed::Is(at(created.as_second() - 2));
+        }
+    }
+
+    let judgement = reach_verdict(&cluster);
+
+    assert_eq!(judgement.verdict, Verdict::New);
+    assert!(judgement.reasons[0].contains(" 0 min ago"), "{judgement:?}");
+}
+
+#[test]
 fn an_etcd_without_the_data_of_its_cluster_is_not_healthy() {
     let judgement = reach_verdict(&new_cluster());
     assert_eq!(judgement.verdict, Verdict::New);
