@@ -2,7 +2,7 @@
 //! file, or with a certificate that is itself in one of them.
 
 use std::path::Path;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use error_text::describe;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -23,18 +23,17 @@ use crate::ConnectError;
 /// The last line of a certificate in PEM.
 const PEM_END: &str = "-----END CERTIFICATE-----";
 
-/// The CAs of this machine. They are read once, because this takes a while.
+/// The CAs of this machine. Reading them takes longer than a small backup, so it happens once, and
+/// only for a TLS connection.
 static NATIVE: LazyLock<Vec<CertificateDer<'static>>> =
     LazyLock::new(|| rustls_native_certs::load_native_certs().certs);
 
 /// TLS settings that trust the CAs of this machine, and those in `bundle`.
 pub(super) fn tls(bundle: Option<&Path>) -> Result<ClientConfig, ConnectError> {
-    let mut certificates = NATIVE.clone();
-    if let Some(path) = bundle {
-        certificates.extend(read_bundle(path)?);
-    }
+    let certificates = bundle.map(read_bundle).transpose()?.unwrap_or_default();
     let provider = aws_lc_rs::default_provider();
     let verifier = Verifier::new(certificates, &provider);
+
     let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()
         .map_err(|error| ConnectError::Tls(error.to_string()))?;
@@ -67,23 +66,20 @@ fn read_bundle(path: &Path) -> Result<Vec<CertificateDer<'static>>, ConnectError
     Ok(found)
 }
 
-/// Checks certificates like OpenSSL. `openssl req -x509` makes self-signed certificates that are marked
-/// as CAs, which rustls alone does not accept from a server.
+/// Certificates that may sign that of a server, or be that of a server.
 #[derive(Debug)]
-struct Verifier {
+struct Trusted {
     certificates: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
-    algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl Verifier {
-    fn new(certificates: Vec<CertificateDer<'static>>, provider: &CryptoProvider) -> Self {
+impl Trusted {
+    fn new(certificates: Vec<CertificateDer<'static>>) -> Self {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates.iter().cloned());
         Self {
             certificates,
             roots,
-            algorithms: provider.signature_verification_algorithms,
         }
     }
 
@@ -99,6 +95,31 @@ impl Verifier {
     }
 }
 
+/// Checks certificates like OpenSSL. `openssl req -x509` makes self-signed certificates that are marked
+/// as CAs, which rustls alone does not accept from a server.
+#[derive(Debug)]
+struct Verifier {
+    bundle: Vec<CertificateDer<'static>>,
+    /// The bundle and the CAs of this machine, from the first handshake on.
+    trusted: OnceLock<Trusted>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Verifier {
+    fn new(bundle: Vec<CertificateDer<'static>>, provider: &CryptoProvider) -> Self {
+        Self {
+            bundle,
+            trusted: OnceLock::new(),
+            algorithms: provider.signature_verification_algorithms,
+        }
+    }
+
+    fn trusted(&self) -> &Trusted {
+        self.trusted
+            .get_or_init(|| Trusted::new([NATIVE.as_slice(), &self.bundle].concat()))
+    }
+}
+
 impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
@@ -111,13 +132,13 @@ impl ServerCertVerifier for Verifier {
         let certificate = ParsedCertificate::try_from(end_entity)?;
         let signed = verify_server_cert_signed_by_trust_anchor(
             &certificate,
-            &self.roots,
+            &self.trusted().roots,
             intermediates,
             now,
             self.algorithms.all,
         );
         match signed {
-            Err(error) if !self.knows(end_entity, &error) => return Err(error),
+            Err(error) if !self.trusted().knows(end_entity, &error) => return Err(error),
             _ => {}
         }
         verify_server_name(&certificate, server_name)?;
