@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use etcdbackup::clock::paced;
 use etcdbackup::failure::{Exit, Failure};
 use etcdbackup::recovery::{collect_survey, kubernetes, reach_verdict};
 use etcdbackup_cli::diagnosis::{Assertion, Severity};
@@ -44,7 +45,7 @@ impl Guide<'_> {
                 if failed != before {
                     (before, since) = (failed, Instant::now());
                 }
-                let may_pass = since.elapsed() < UNCHANGED && Instant::now() < deadline;
+                let may_pass = since.elapsed() < paced(UNCHANGED) && Instant::now() < deadline;
                 if has_failed && is_restored && may_pass {
                     return None;
                 }
@@ -58,7 +59,7 @@ impl Guide<'_> {
             if let Some(exit) = exit {
                 return Ok(exit);
             }
-            pause = POLL_INTERVAL;
+            pause = paced(POLL_INTERVAL);
         }
     }
 

@@ -7,9 +7,11 @@ use jiff::SignedDuration;
 
 use super::{AuthorFlags, env, parse_age};
 use backup_encryption::{Identities, Recipients};
+use backup_store::RetryPolicy;
 use backup_store::{Destination, LockMode, LockRequest, StoreOptions, Timeouts};
 use etcdbackup::backup::{Publication, SourceFacts};
 use etcdbackup::catalogue::check_cluster_name;
+use etcdbackup::clock::paced;
 use etcdbackup::failure::{Exit, Failure};
 
 /// Access to S3. Everything else, such as credentials and CAs, comes from the AWS variables and files.
@@ -38,10 +40,17 @@ impl StoreFlags {
 
     /// The options of a store.
     pub fn options(&self) -> StoreOptions {
+        let retry = RetryPolicy::default();
+
         StoreOptions {
             s3_endpoint: self.s3_endpoint.clone(),
             s3_region: self.s3_region.clone(),
             timeouts: timeouts(),
+            retry: RetryPolicy {
+                first_pause: paced(retry.first_pause),
+                longest_pause: paced(retry.longest_pause),
+                ..retry
+            },
             ..StoreOptions::default()
         }
     }

@@ -21,6 +21,7 @@ use super::salvage_result::{Salvage, SalvagedMember, UnsavedMember};
 use super::snapshot_facts::SnapshotFacts;
 use super::survey::{NodeSurvey, Survey};
 use crate::backup::{Cancel, OutputTarget, TalosSource, write_snapshot, write_without_digest};
+use crate::clock::paced;
 use crate::failure::{Exit, Failure};
 use crate::printable::file_name;
 use etcd_snapshot::check_snapshot;
@@ -156,7 +157,7 @@ impl Member<'_> {
                 Err(failure) if attempts < ATTEMPTS && may_pass(&failure) => {
                     tracing::info!("{failure}; trying again");
                     attempts += 1;
-                    sleep(RETRY_INTERVAL).await;
+                    sleep(paced(RETRY_INTERVAL)).await;
                 }
                 copied => return copied,
             }

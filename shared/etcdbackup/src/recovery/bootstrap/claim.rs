@@ -16,6 +16,7 @@ use super::super::restore_claim::{CLAIM_BYTES, new_claim};
 use super::super::survey::{NodeSurvey, Survey};
 use super::other_restores::{receives_upload, restores_now};
 use super::upload::not_uploaded;
+use crate::clock::paced;
 use crate::failure::Failure;
 use talos_client::{Node, Talos, TalosError, UploadError};
 
@@ -47,7 +48,7 @@ pub(super) async fn claim(
         UploadError::Talos(error) => not_uploaded(error),
         UploadError::File(_) => restores_now(target),
     })?;
-    sleep(SETTLE).await;
+    sleep(paced(SETTLE)).await;
     if look(node).await? != Upload::Claim(own) {
         return Err(restores_now(target));
     }
@@ -71,7 +72,7 @@ async fn check_rival(
         Upload::Claim(_) if rank(target) < rank(rival) => true,
         // A program that is still running continues within this time.
         Upload::Claim(_) => {
-            sleep(2 * SETTLE).await;
+            sleep(paced(2 * SETTLE)).await;
             look(&node).await? == first
         }
         Upload::Snapshot(bytes) => return Err(receives_upload(rival, *bytes)),

@@ -13,6 +13,7 @@ use super::super::survey::{NodeSurvey, Survey};
 use super::observer::BootstrapObserver;
 use super::preflight::{Preflight, check_preflight};
 use super::request::{BootstrapRequest, RETRY_INTERVAL};
+use crate::clock::paced;
 use crate::failure::{Exit, Failure};
 use crate::units::format_bytes;
 use talos_client::{FileEntry, Talos, TalosError};
@@ -36,7 +37,7 @@ pub(super) async fn check_other_uploads(
     let others = seen.nodes.iter().filter(has_upload);
     let looks = others.map(async |node| {
         let first = look(talos, node).await?;
-        sleep(LOOK_INTERVAL).await;
+        sleep(paced(LOOK_INTERVAL)).await;
         check_unchanged(node, first.as_ref(), look(talos, node).await?.as_ref())
     });
     try_join_all(looks).await.map(drop)
@@ -104,7 +105,7 @@ pub(super) async fn wait_for_earlier_upload(
             ));
         }
         first = Some((file, since));
-        sleep(RETRY_INTERVAL).await;
+        sleep(paced(RETRY_INTERVAL)).await;
         seen = collect_survey(talos, request.beforehand).await;
     }
 }
@@ -142,7 +143,7 @@ fn usage(node: &NodeSurvey, file: &FileEntry, unchanged: Duration) -> Usage {
     }
     let recent = i64::try_from(RECENT.as_secs()).unwrap_or(0);
     let is_old = now.is_some_and(|(now, _)| now - uploaded > recent);
-    if is_old || unchanged > RECENT {
+    if is_old || unchanged > paced(RECENT) {
         Usage::None
     } else {
         Usage::Upload

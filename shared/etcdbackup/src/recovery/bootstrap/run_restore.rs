@@ -15,6 +15,7 @@ use super::observer::BootstrapObserver;
 use super::request::{BootstrapRequest, RETRY_INTERVAL};
 use super::upload::Uploaded;
 use crate::advice::{Advice, Command};
+use crate::clock::paced;
 use crate::failure::{Exit, Failure};
 use talos_client::{BootstrapRefusal, Node};
 
@@ -37,7 +38,7 @@ pub(super) async fn run_restore(
     let mut unchanged: Option<Instant> = None;
     let mut last = String::new();
     while Instant::now() < deadline {
-        sleep(POLL_INTERVAL).await;
+        sleep(paced(POLL_INTERVAL)).await;
         // A busy node may not answer for a moment.
         let Ok(services) = node.services().await else {
             unchanged = None;
@@ -112,7 +113,7 @@ async fn send_request(
             }
             Some(BootstrapRefusal::NotYet) if Instant::now() < deadline => {
                 observer.note(&format!("{error}; trying again"));
-                sleep(RETRY_INTERVAL).await;
+                sleep(paced(RETRY_INTERVAL)).await;
             }
             // The first request did arrive, and the restore has begun since the last check.
             Some(BootstrapRefusal::HasData) if is_repeated => return Ok(true),

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 use super::super::condition::{Condition, gave_up_joining};
 use super::super::survey::{NodeSurvey, Survey};
 use super::observer::BootstrapObserver;
+use crate::clock::paced;
 use crate::failure::{Exit, Failure};
 use talos_client::{EtcdMember, Talos, TalosError};
 
@@ -51,7 +52,7 @@ pub(super) async fn wait_until_voting(
         if Instant::now() >= deadline {
             return Err(not_joined(target, &nodes, limit));
         }
-        sleep(POLL_INTERVAL).await;
+        sleep(paced(POLL_INTERVAL)).await;
     }
 }
 

@@ -11,6 +11,7 @@ use super::super::survey::{NodeSurvey, Survey};
 use super::observer::BootstrapObserver;
 use super::preflight::check_preflight;
 use super::request::{BootstrapRequest, RETRY_INTERVAL};
+use crate::clock::paced;
 use crate::failure::Exit;
 use talos_client::Talos;
 
@@ -37,7 +38,7 @@ pub(super) async fn wait_until_stable(
                 node.title()
             ));
         }
-        sleep(RETRY_INTERVAL).await;
+        sleep(paced(RETRY_INTERVAL)).await;
         let now = collect_survey(talos, request.beforehand).await;
         equal = if progress(&now) == progress(&seen) {
             equal + 1

@@ -21,6 +21,7 @@ use super::condition::Condition;
 use super::probe_node::{boot_id, probe_node};
 use super::survey::{NodeSurvey, Survey};
 use crate::advice::{Advice, Command};
+use crate::clock::paced;
 use crate::failure::{Exit, Failure};
 use talos_client::Talos;
 
@@ -115,7 +116,7 @@ async fn wait_until_back(
     let deadline = Instant::now() + limit;
     let mut rebooted = false;
     while Instant::now() < deadline {
-        sleep(POLL_INTERVAL).await;
+        sleep(paced(POLL_INTERVAL)).await;
         let seen = probe_node(talos, &step.target.address).await;
         let Some(identity) = seen.identity.get() else {
             continue;
