@@ -1,16 +1,22 @@
 //! Compares program output with reviewed golden files.
 //!
-//! `UPDATE_GOLDENS=1 cargo test -p e2e` rewrites the golden files. Review the changes with `git
-//! diff`.
+//! `SNAPSHOTS=overwrite cargo test` rewrites the golden files. Review the changes with `git diff`.
+
+use std::collections::HashMap;
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 use regex::Regex;
+use snapbox::Data;
+use snapbox::assert::DEFAULT_ACTION_ENV;
+use snapbox::data::DataFormat;
 
 use crate::World;
 
 /// Compares `text` with the file `name` in `tests/e2e/goldens`.
 ///
 /// # Panics
-/// When they differ, showing the first line that does.
+/// When they differ, with the whole diff.
+#[track_caller]
 pub fn compare(name: &str, text: &str) {
     compare_with(&format!("tests/e2e/goldens/{name}"), text);
 }
@@ -18,28 +24,15 @@ pub fn compare(name: &str, text: &str) {
 /// Compares `text` with a file of the repository.
 ///
 /// # Panics
-/// When they differ, showing the first line that does.
+/// Like [`compare`].
+#[track_caller]
 pub fn compare_with(name: &str, text: &str) {
-    let path = crate::repository().join(name);
-    if std::env::var_os("UPDATE_GOLDENS").is_some() {
-        std::fs::create_dir_all(path.parent().expect("a folder")).expect("a folder");
-        std::fs::write(&path, text).expect("a written golden");
-        return;
-    }
-    let golden = std::fs::read_to_string(&path)
-        .unwrap_or_else(|error| panic!("{}: {error} (UPDATE_GOLDENS=1 writes it)", path.display()));
-    let differs = golden
-        .lines()
-        .zip(text.lines())
-        .position(|(old, new)| old != new);
-    let line = differs.unwrap_or_else(|| golden.lines().count().min(text.lines().count()));
-    assert!(
-        golden == text,
-        "{name} differs at line {}:\n- {}\n+ {}\n(UPDATE_GOLDENS=1 rewrites it)\n\n{text}",
-        line + 1,
-        golden.lines().nth(line).unwrap_or("(end)"),
-        text.lines().nth(line).unwrap_or("(end)"),
-    );
+    // Screens contain `...` and backslashes, which would otherwise be wildcards and paths.
+    let golden = Data::read_from(&crate::repository().join(name), Some(DataFormat::Text)).raw();
+
+    snapbox::Assert::new()
+        .action_env(DEFAULT_ACTION_ENV)
+        .eq(text, golden);
 }
 
 /// Replaces everything that differs between runs: times, ports, addresses, directories and keys.
@@ -73,6 +66,14 @@ pub fn filtered(world: &World, text: &str) -> String {
 
 /// Replaces every match of a regular expression.
 pub fn replaced(text: &str, pattern: &str, with: &str) -> String {
-    let pattern = Regex::new(pattern).expect("a pattern");
+    // Compiling a pattern takes far longer than using it.
+    static COMPILED: LazyLock<Mutex<HashMap<String, Regex>>> = LazyLock::new(Mutex::default);
+    let pattern = COMPILED
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .entry(pattern.to_owned())
+        .or_insert_with(|| Regex::new(pattern).expect("a pattern"))
+        .clone();
+
     pattern.replace_all(text, with).into_owned()
 }

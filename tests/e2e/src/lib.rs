@@ -8,6 +8,7 @@
     reason = "a world that cannot be built stops the test, with the reason"
 )]
 
+mod background;
 pub mod disasters;
 pub mod dist;
 pub mod documents;
@@ -17,6 +18,8 @@ pub mod golden;
 pub mod image;
 mod judge;
 pub mod kubernetes;
+mod outcome;
+mod programs;
 mod run;
 pub mod secrets;
 pub mod terminal;
@@ -24,18 +27,41 @@ pub mod terminal;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
+use std::sync::LazyLock;
 
+use assert_cmd::assert::Assert;
+use regex::{Captures, Regex};
 use s3_sim::S3Sim;
 use s3_sim::folder::FolderServer;
 use talos_sim::Simulator;
 
-pub use run::Run;
+pub use background::Background;
+pub use outcome::Outcome;
+pub use programs::{programs, tool};
+pub use run::{Run, quote};
 pub use secrets::SECRET_KEY;
+
+/// What almost every test needs.
+pub mod prelude {
+    pub use assert_cmd::assert::Assert;
+    pub use predicates::boolean::PredicateBooleanExt as _;
+    pub use predicates::str::{contains, ends_with, is_empty, starts_with};
+
+    pub use crate::{BUCKET, Outcome as _, World};
+}
 
 /// Access key ID. It is not a secret, so programs may print it.
 pub const ACCESS_KEY: &str = "AKIDPLANTED";
+/// Divides the pauses of the programs. Tests of a race set it to 1.
+pub const SPEED: &str = "ETCDBACKUP_TEST_SPEED";
 /// The bucket that exists in every world.
 pub const BUCKET: &str = "backups";
+
+/// What [`World::script`] replaces.
+static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\$(?:NODE(?<node>[1-9][0-9]*)|TOOLS/(?<tool>[A-Za-z0-9./-]+)|VIP)")
+        .expect("a pattern")
+});
 
 /// Root directory of the repository.
 pub fn repository() -> PathBuf {
@@ -43,34 +69,6 @@ pub fn repository() -> PathBuf {
         .join("../..")
         .canonicalize()
         .expect("the repository")
-}
-
-/// Directory with the built programs, next to the running test or demo.
-pub fn programs() -> PathBuf {
-    let here = std::env::current_exe().expect("this program's path");
-    let folder = here.parent().expect("a folder");
-    // Cargo puts tests one directory deeper than programs.
-    if folder.ends_with("deps") {
-        folder.parent().expect("a folder").to_owned()
-    } else {
-        folder.to_owned()
-    }
-}
-
-fn tools() -> PathBuf {
-    std::env::var_os("ETCDBACKUP_TOOLS_DIR")
-        .map_or_else(|| repository().join("target/tools"), PathBuf::from)
-}
-
-/// A downloaded tool, by its path under `target/tools`.
-pub fn tool(path: &str) -> PathBuf {
-    let tool = tools().join(path);
-    assert!(
-        tool.exists(),
-        "{} is missing: run tests/tools/fetch",
-        tool.display()
-    );
-    tool
 }
 
 /// An S3 server that a world can use.
@@ -249,6 +247,35 @@ impl<S: S3Server> World<S> {
         Run::new(command, self.folder.path(), self.judge.record())
     }
 
+    /// Types a command line or a script, as [`Self::script`] describes it, and waits for its end.
+    #[must_use]
+    #[track_caller]
+    pub fn run(&self, script: &str) -> Assert {
+        self.script(script).assert()
+    }
+
+    /// Prepares a script for bash, which stops at the first command that fails, also in a pipeline.
+    ///
+    /// `$NODE1`, `$NODE2`, … stand for the addresses of the nodes, `$VIP` for their shared address,
+    /// and `$TOOLS/PATH` for a downloaded tool. They are replaced before bash starts, because the
+    /// judge reads `--lost` from the script.
+    pub fn script(&self, script: &str) -> Run {
+        let script = PLACEHOLDER.replace_all(script, |found: &Captures<'_>| {
+            if let Some(number) = found.name("node") {
+                let number: usize = number.as_str().parse().expect("a number");
+                self.talos.address(number - 1)
+            } else if let Some(path) = found.name("tool") {
+                quote(&tool(path.as_str()).to_string_lossy())
+            } else {
+                self.talos.vip()
+            }
+        });
+
+        let mut bash = self.command("bash");
+        bash.args(["--norc", "-o", "pipefail", "-ec", &script]);
+        bash
+    }
+
     /// Runs a script in bash with `pipefail`.
     pub fn shell(&self, script: &str) -> Output {
         self.command("bash")
@@ -268,7 +295,7 @@ impl<S: S3Server> World<S> {
         self.command(programs().join(program))
             .args(arguments)
             .output()
-            .unwrap_or_else(|error| panic!("{program}: {error} (cargo build --workspace --bins)"))
+            .expect(program)
     }
 
     /// Puts `count` ConfigMaps and Secrets, with keys like those of Kubernetes, into the real etcd.
@@ -301,7 +328,7 @@ pub fn user_command(program: impl AsRef<OsStr>, folder: &Path, s3_endpoint: &str
         programs().display(),
         tool("age").display(),
         // Optional: only some tests need kubectl, so a missing download is not an error.
-        tools().join("kubectl").display()
+        programs::tools().join("kubectl").display()
     );
     let mut command = Command::new(find_program(program.as_ref(), &path));
     command
@@ -314,7 +341,9 @@ pub fn user_command(program: impl AsRef<OsStr>, folder: &Path, s3_endpoint: &str
         .env("AWS_ENDPOINT_URL_S3", s3_endpoint)
         .env("AWS_EC2_METADATA_DISABLED", "true")
         // Milliseconds. Simulated nodes do not reboot on their own between two surveys.
-        .env("ETCDBACKUP_TEST_SURVEY_PAUSE", "1");
+        .env("ETCDBACKUP_TEST_SURVEY_PAUSE", "1")
+        // Simulated nodes reboot and restore much faster than real ones.
+        .env(SPEED, "5");
     let talosconfig = folder.join("talosconfig");
     if talosconfig.exists() {
         command.env("TALOSCONFIG", talosconfig);

@@ -3,24 +3,27 @@
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
-
+use assert_cmd::assert::Assert;
 use talos_sim::{Record, Using};
 
-use crate::{judge, secrets};
+use crate::{Background, judge, secrets};
 
 /// A program that runs longer than this hangs. All timeouts of the programs are far shorter.
-const PATIENCE: Duration = Duration::from_secs(300);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
+
+/// Quotes a word for a script.
+pub fn quote(word: &str) -> String {
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
 
 /// A [`Command`] whose output is searched for secrets.
 #[derive(Debug)]
 pub struct Run {
     command: Command,
-    /// Whether the test redirected stdin, stdout and stderr.
-    given: [bool; 3],
+    /// `assert_cmd` replaces all three streams, so it cannot run a command with one of the test.
+    has_own_streams: bool,
     folder: PathBuf,
     record: Record,
     /// Registrations of spawned children, kept as long as this command exists.
@@ -28,10 +31,15 @@ pub struct Run {
 }
 
 impl Run {
-    pub(crate) fn new(command: Command, folder: &Path, record: &Record) -> Self {
+    pub(crate) fn new(mut command: Command, folder: &Path, record: &Record) -> Self {
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
+
         Self {
             command,
-            given: [false; 3],
+            has_own_streams: false,
             folder: folder.to_owned(),
             record: record.clone(),
             using: Vec::new(),
@@ -79,66 +87,89 @@ impl Run {
 
     /// Like [`Command::stdin`].
     pub fn stdin(&mut self, stdin: impl Into<Stdio>) -> &mut Self {
-        self.given[0] = true;
+        self.has_own_streams = true;
         self.command.stdin(stdin);
         self
     }
 
     /// Like [`Command::stdout`].
     pub fn stdout(&mut self, stdout: impl Into<Stdio>) -> &mut Self {
-        self.given[1] = true;
+        self.has_own_streams = true;
         self.command.stdout(stdout);
         self
     }
 
     /// Like [`Command::stderr`].
     pub fn stderr(&mut self, stderr: impl Into<Stdio>) -> &mut Self {
-        self.given[2] = true;
+        self.has_own_streams = true;
         self.command.stderr(stderr);
         self
     }
 
-    /// Like [`Command::output`], with a timeout and a search for secrets.
-    ///
-    /// # Errors
-    /// The program cannot be started.
-    pub fn output(&mut self) -> std::io::Result<Output> {
-        let output = self.output_in_time()?;
-        secrets::plant_folder(&self.folder);
-        let who = self.command.get_program().to_string_lossy().into_owned();
-        secrets::assert_none(&who, &output.stderr);
-        // age-keygen prints the secret key that it creates.
-        if !who.ends_with("age-keygen") {
-            secrets::assert_none(&who, &output.stdout);
+    /// Runs the program with an empty stdin and a time limit, and searches its output for secrets.
+    #[must_use]
+    #[track_caller]
+    pub fn assert(&mut self) -> Assert {
+        if self.has_own_streams {
+            return self.start().wait();
         }
-        Ok(output)
+
+        let search = self.search();
+        let _using = self.using();
+        let started = Instant::now();
+        let output = assert_cmd::Command::from_std(self.copy())
+            .timeout(PATIENCE)
+            .output()
+            .unwrap_or_else(|error| panic!("{}: {error}", search.command));
+        assert!(started.elapsed() < PATIENCE, "{} hung", search.command);
+
+        search.check(output)
     }
 
-    fn output_in_time(&mut self) -> std::io::Result<Output> {
-        let [stdin, stdout, stderr] = self.given;
-        if !stdin {
-            self.command.stdin(Stdio::null());
+    /// Starts the program, and lets the test go on.
+    #[must_use]
+    #[track_caller]
+    pub fn start(&mut self) -> Background {
+        let search = self.search();
+        let using = self.using();
+        match self.command.spawn() {
+            Ok(child) => Background::watch(child, search, using),
+            Err(error) => panic!("{}: {error}", search.command),
         }
-        if !stdout {
-            self.command.stdout(Stdio::piped());
+    }
+
+    /// TRANSITION
+    pub fn output(&mut self) -> std::io::Result<Output> {
+        Ok(self.assert().get_output().clone())
+    }
+
+    /// The same command without its streams. Its environment starts empty, like that of all commands
+    /// of a world.
+    fn copy(&self) -> Command {
+        let variables = self
+            .command
+            .get_envs()
+            .filter_map(|(name, value)| Some((name, value?)));
+
+        let mut copy = Command::new(self.command.get_program());
+        copy.args(self.command.get_args())
+            .current_dir(self.command.get_current_dir().unwrap_or(&self.folder))
+            .env_clear()
+            .envs(variables);
+        copy
+    }
+
+    fn search(&self) -> Search {
+        let words: Vec<_> = std::iter::once(self.command.get_program())
+            .chain(self.command.get_args())
+            .map(OsStr::to_string_lossy)
+            .collect();
+
+        Search {
+            command: words.join(" "),
+            folder: self.folder.clone(),
+            prints_key: words[0].ends_with("age-keygen"),
         }
-        if !stderr {
-            self.command.stderr(Stdio::piped());
-        }
-        let _using = self.using();
-        let child = self.command.spawn()?;
-        let pid = Pid::from_child(&child);
-        let (ended, end) = channel::<()>();
-        std::thread::scope(|scope| {
-            let hung = scope.spawn(move || {
-                let hung = end.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout);
-                hung && kill_process(pid, Signal::KILL).is_ok()
-            });
-            let output = child.wait_with_output();
-            drop(ended);
-            assert!(!hung.join().expect("the watch"), "{:?} hung", self.command);
-            output
-        })
     }
 
     /// Registers the changes that this command line allows, for [`judge`].
@@ -168,6 +199,32 @@ impl Run {
     /// The program cannot be started.
     pub fn status(&mut self) -> std::io::Result<ExitStatus> {
         let _using = self.using();
-        self.command.status()
+        self.command
+            .stdin(Stdio::inherit())
+            .stdout(Stdio::inherit())
+            .stderr(Stdio::inherit())
+            .status()
+    }
+}
+
+/// Searches the output of one command for secrets.
+#[derive(Debug)]
+pub(crate) struct Search {
+    pub(crate) command: String,
+    /// Its keys and configs are secrets too, also those that the command has created.
+    folder: PathBuf,
+    /// age-keygen prints the secret key that it creates.
+    prints_key: bool,
+}
+
+impl Search {
+    pub(crate) fn check(&self, output: Output) -> Assert {
+        secrets::plant_folder(&self.folder);
+        secrets::assert_none(&self.command, &output.stderr);
+        if !self.prints_key {
+            secrets::assert_none(&self.command, &output.stdout);
+        }
+
+        Assert::new(output).append_context("command", self.command.clone())
     }
 }

@@ -173,10 +173,7 @@ impl Life {
         const KEY: &[u8] = b"storageVersion";
         let path = self.node.disk.data().join("member/snap/db");
         let mut database = std::fs::read(&path)?;
-        let found = database.windows(KEY.len()).enumerate();
-        let found: Vec<usize> = found
-            .filter_map(|(at, bytes)| (bytes == KEY).then_some(at))
-            .collect();
+        let found: Vec<usize> = memchr::memmem::find_iter(&database, KEY).collect();
         for at in found {
             // Replacing the last character keeps the keys in order.
             database[at + KEY.len() - 1] = b'_';
