@@ -8,11 +8,11 @@ programs = $(notdir $(wildcard plugins/*-*))
 libraries = 'shared/*/src/*.rs' ':!shared/cli' ':!shared/etcdbackup'
 # What releases contain: one file with all programs.
 release = AWS_LC_SYS_NO_JITTER_ENTROPY=0 cargo build --locked --release --package etcdbackup-suite
-.PHONY: demo practice test disasters fuzz lint interop from-source bench build tools proto documents dist image prepare
+.PHONY: demo practice test test-long fuzz lint interop from-source bench build tools proto documents dist image prepare
 
 # Installs Rust if it is missing. Prints the command that installs other missing programs.
 prepare: ; @tests/tools/prepare $(MAKECMDGOALS)
-build demo practice test disasters lint fuzz bench proto dist image: prepare
+build demo practice test test-long lint fuzz bench proto dist image: prepare
 
 build: ; cargo build --locked --workspace --bins
 tools: ; tests/tools/fetch
@@ -37,16 +37,20 @@ practice:
 	@$(link_programs)
 	@$(target)/debug/practice
 
-test: ; tests/run
+test: tools build
+	cargo test --locked --workspace --no-fail-fast
 
-# Also runs the disasters that `make test` leaves out, because they resemble others.
-disasters: ; tests/run --include-ignored disasters:: recover:: recover_check:: recover_guide:: undelete::
+# The long variants and near repetitions that `make test` leaves out.
+test-long: tools build
+	cargo test --locked --workspace --no-fail-fast --tests -- --ignored
+	$(target)/debug/damage
 
-# Tests our programs against the official tools and libraries. Needs Go.
+# Tests our programs against the official tools and libraries. Needs Go, and micromamba or conda.
 interop: build
-	tests/tools/fetch etcd-3.5 age kubectl aws shellcheck
+	tests/tools/fetch etcd-3.5 age kubectl aws shellcheck actionlint crane kube-apiserver kubeseal minio \
+	  promtool talosctl yq
 	tests/interop/build
-	cargo test --locked --workspace --features interop/go --no-fail-fast --test interop
+	cargo test --locked --workspace --features interop/go --no-fail-fast --test interop -- --test-threads 3
 
 # Tests `cargo install` from docs/install-programs.md with a simulated GitHub. `.ci/run` leaves it out, because it
 # builds three programs from scratch.
@@ -60,7 +64,11 @@ fuzz:
 lint:
 	cargo fmt --all --check
 	cargo fmt --check --manifest-path tests/fuzz/Cargo.toml
-	tests/tools/fetch codespell shellcheck
+	tests/tools/fetch cargo-machete codespell shellcheck
+	target/tools/cargo-machete/cargo-machete
+	@for name in $$(sed -n '/^\[workspace.dependencies/,/^\[profile/s/ = .*//p' Cargo.toml); do \
+	  git grep -qE "^$$name(\.| = \{ )workspace" -- '*/Cargo.toml' || \
+	  { echo "no crate uses $$name of Cargo.toml"; exit 1; }; done
 	target/tools/codespell/codespell
 	target/tools/shellcheck/shellcheck -x $$(git grep -lE '^#!.*\b(ba|da)?sh$$')
 	cargo clippy --locked --workspace --all-targets --features interop/go -- -D warnings

@@ -24,7 +24,7 @@ const TIME_FACTOR: f64 = 3.0;
 const OPEN_MEMORY: f64 = 200.0 * MIB;
 const OPEN_SECONDS: f64 = 10.0;
 const VERBS: [&str; 2] = ["status", "check"];
-/// Number of changes and name of the snapshot, which is a hundred times as large as in `make test`.
+/// Number of changes and name of the snapshot, which is a hundred times as large as in `make test-long`.
 const DAMAGED: (&str, &str) = ("2000", "before.snap.zst");
 
 /// The shortest times and the highest peak memory of a program in all turns.

@@ -7,7 +7,7 @@
 //! can show the damage. The program prints how often it does. It fails if a check panics, hangs or
 //! needs too much memory.
 //!
-//! usage: `damage [CASES [FIXTURE...]]`. `make test` runs the default, `make bench` larger files.
+//! usage: `damage [CASES [FIXTURE...]]`. `make test-long` runs the default, `make bench` larger files.
 
 #![allow(
     clippy::unwrap_used,
@@ -152,10 +152,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn some_of_the_cases_without_optimisation() {
+    fn a_sample_of_the_changes_and_all_cuts_are_detected() {
         for name in FIXTURES {
-            let tally = run(&fixture(name), 100);
-            assert_eq!((tally.total, tally.by_digest), (100, 100));
+            let snapshot = fixture(name);
+
+            let tally = run(&snapshot, 1000);
+            cut(&snapshot);
+
+            assert_eq!((tally.total, tally.by_digest), (1000, 1000));
             assert!(tally.damaged > 0 && tally.unseen > 0, "{tally:?}");
         }
     }
