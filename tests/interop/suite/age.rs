@@ -1,26 +1,24 @@
 //! Compatibility with Go's age 1.3, in both directions.
 
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::Path;
+use std::process::Command;
 
-use e2e::{World, text, tool};
+use e2e::prelude::*;
+use e2e::{quote, tool};
 
-use crate::process::{other, ours, printed};
-use crate::support::{SIZE, ok, refused, serving};
+use crate::process::{other, printed};
+use crate::worlds::{self, SAMPLE, assert_pulled_the_sample};
 
-/// A PATH without any age program.
-const PLAIN: &str = "/usr/bin:/bin";
-
-/// A PATH with `age-plugin-pq`.
-fn with_plugin() -> String {
-    format!("{}:{PLAIN}", tool("age-1.3").display())
-}
+/// Puts `age-plugin-pq` on PATH.
+const WITH_PLUGIN: &str = "PATH=$TOOLS/age-1.3:$PATH";
+const PUSH: &str = "talosctl-snapshot-push -f taken file://$PWD/store";
+/// Backups of other tools have no signature, so there is no talosconfig to check one with.
+const PULL: &str = "TALOSCONFIG= talosctl-snapshot-pull -o pulled";
 
 /// Creates a world with a snapshot in the file `taken` and a directory `store`.
 fn taken() -> World {
-    let world = serving();
-    fs::write(world.path("taken"), talos_sim::sample::snapshot(SIZE)).unwrap();
+    let world = worlds::taken();
     fs::create_dir(world.path("store")).unwrap();
     world
 }
@@ -53,63 +51,40 @@ fn ssh_key(world: &World, name: &str, kind: &[&str]) -> String {
     public.trim().to_owned()
 }
 
-/// Encrypts `taken` for these recipients and returns the path of the stored file.
-fn push(world: &World, recipients: &[&str]) -> PathBuf {
-    let pushed = push_with(world, PLAIN, recipients);
-    ok(&pushed);
-    let url = text(&pushed.stdout);
-    PathBuf::from(url.trim().strip_prefix("file://").expect("a URL"))
+/// The URL that a successful push has printed.
+fn stored(push: Assert) -> String {
+    push.success().stdout_text().trim().to_owned()
 }
 
-fn push_with(world: &World, path: &str, recipients: &[&str]) -> Output {
-    let store = format!("file://{}", world.path("store").display());
-    let mut command = ours(world, "talosctl-snapshot-push");
-    command.env("PATH", path).args(["-f", "taken", &store]);
-    for recipient in recipients {
-        command.args(["-r", recipient]);
-    }
-    command.output().unwrap()
+fn file_of(url: &str) -> &Path {
+    Path::new(url.strip_prefix("file://").expect("a URL"))
 }
 
-/// Decrypts a stored file with Go's age and decompresses it.
-fn opened_by_age(world: &World, stored: &Path, identity: &str) -> Vec<u8> {
+/// Decrypts a stored file with Go's age, and checks that it is the compressed sample.
+#[track_caller]
+fn assert_age_opens(world: &World, url: &str, identity: &str) {
     let compressed = world.path("compressed.zst");
-    let mut open = age("age");
-    open.arg("-d")
-        .arg("-i")
-        .arg(world.path(identity))
-        .arg("-o")
-        .arg(&compressed);
-    printed(open.arg(stored));
-    zstd::stream::decode_all(fs::File::open(compressed).unwrap()).unwrap()
+    printed(
+        age("age")
+            .current_dir(world.folder.path())
+            .args(["-d", "-i", identity, "-o"])
+            .args([&compressed, file_of(url)]),
+    );
+
+    let opened = zstd::decode_all(fs::File::open(compressed).unwrap()).unwrap();
+    assert!(opened == *SAMPLE, "{identity}: other bytes");
 }
 
 /// Encrypts the sample with Go's age, stores it like another tool would, and returns its URL.
-fn sealed_by_age(world: &World, name: &str, how: &[&str]) -> String {
-    let sample = talos_sim::sample::snapshot(SIZE);
+fn sealed_by_age(world: &World, cluster: &str, flags: &[&str]) -> String {
     let compressed = world.path("theirs.zst");
-    fs::write(
-        &compressed,
-        zstd::stream::encode_all(&sample[..], 3).unwrap(),
-    )
-    .unwrap();
-    let stored = world.path("store").join(name);
-    printed(age("age").args(how).arg("-o").arg(&stored).arg(&compressed));
-    format!("file://{}", stored.display())
-}
+    fs::write(&compressed, zstd::encode_all(&SAMPLE[..], 3).unwrap()).unwrap();
 
-fn pull_with(world: &World, path: &str, url: &str, identity: &str) -> Output {
-    let mut command = ours(world, "talosctl-snapshot-pull");
-    // Backups of other tools have no signature.
-    command.env("PATH", path).env("TALOSCONFIG", "");
-    command.args([url, "-i", identity, "-o", "pulled", "--force"]);
-    command.output().unwrap()
-}
-
-fn pulls(world: &World, url: &str, identity: &str) {
-    ok(&pull_with(world, PLAIN, url, identity));
-    let pulled = fs::read(world.path("pulled")).unwrap();
-    assert!(pulled == talos_sim::sample::snapshot(SIZE), "other bytes");
+    let file = world.path(&format!(
+        "store/{cluster}-2026-01-02T03:04:05Z.snap.zst.age"
+    ));
+    printed(age("age").args(flags).arg("-o").arg(&file).arg(&compressed));
+    format!("file://{}", file.display())
 }
 
 #[test]
@@ -118,28 +93,28 @@ fn each_kind_of_key_opens_a_backup_for_all_of_them() {
     let native = age_key(&world, "native", &[]);
     let ed25519 = ssh_key(&world, "ed25519", &["ed25519"]);
     let rsa = ssh_key(&world, "rsa", &["rsa", "-b", "2048"]);
-    let recipients = [native.as_str(), &ed25519, &rsa];
-    let ours = push(&world, &recipients);
-    let how: Vec<&str> = recipients.iter().flat_map(|one| ["-r", one]).collect();
-    let theirs = sealed_by_age(&world, "prod-2026-01-02T03:04:05Z.snap.zst.age", &how);
+
+    let ours = stored(world.run(&format!("{PUSH} -r {native} -r '{ed25519}' -r '{rsa}'")));
+    let theirs = sealed_by_age(&world, "prod", &["-r", &native, "-r", &ed25519, "-r", &rsa]);
+
     for identity in ["native", "ed25519", "rsa"] {
-        let opened = opened_by_age(&world, &ours, identity);
-        assert!(opened == talos_sim::sample::snapshot(SIZE), "{identity}");
-        pulls(&world, &theirs, identity);
+        assert_age_opens(&world, &ours, identity);
+        world
+            .run(&format!("{PULL} {theirs} -i {identity}"))
+            .success();
+        assert_pulled_the_sample(&world);
     }
+
     age_key(&world, "stranger", &[]);
-    let mut stranger = age("age");
-    stranger
-        .arg("-d")
-        .arg("-i")
-        .arg(world.path("stranger"))
-        .arg(&ours);
-    assert!(!stranger.output().unwrap().status.success());
-    refused(
-        &pull_with(&world, PLAIN, &theirs, "stranger"),
-        65,
-        "identities",
-    );
+    world
+        .run(&format!(
+            "$TOOLS/age-1.3/age -d -i stranger {}",
+            file_of(&ours).display()
+        ))
+        .failure();
+    world
+        .run(&format!("{PULL} {theirs} -i stranger"))
+        .refused(65, "identities");
 }
 
 #[test]
@@ -150,14 +125,14 @@ fn a_single_kind_of_key_works_in_both_directions() {
         ("ed25519", ssh_key(&world, "ed25519", &["ed25519"])),
         ("rsa", ssh_key(&world, "rsa", &["rsa", "-b", "3072"])),
     ] {
-        let opened = opened_by_age(&world, &push(&world, &[&recipient]), identity);
-        assert!(opened == talos_sim::sample::snapshot(SIZE), "{identity}");
-        let name = format!("{identity}-2026-01-02T03:04:05Z.snap.zst.age");
-        pulls(
-            &world,
-            &sealed_by_age(&world, &name, &["-r", &recipient]),
-            identity,
-        );
+        let ours = stored(world.run(&format!("{PUSH} -r {}", quote(&recipient))));
+        assert_age_opens(&world, &ours, identity);
+
+        let theirs = sealed_by_age(&world, identity, &["-r", &recipient]);
+        world
+            .run(&format!("{PULL} {theirs} -i {identity}"))
+            .success();
+        assert_pulled_the_sample(&world);
     }
 }
 
@@ -165,36 +140,33 @@ fn a_single_kind_of_key_works_in_both_directions() {
 fn armored_files_can_be_read() {
     let world = taken();
     let recipient = age_key(&world, "native", &[]);
-    let how = ["--armor", "-r", &recipient];
-    let url = sealed_by_age(&world, "prod-2026-01-02T03:04:05Z.snap.zst.age", &how);
-    let stored = fs::read_to_string(url.strip_prefix("file://").unwrap()).unwrap();
-    assert!(stored.starts_with("-----BEGIN AGE ENCRYPTED FILE-----"));
-    pulls(&world, &url, "native");
+    let url = sealed_by_age(&world, "prod", &["--armor", "-r", &recipient]);
+    let armored = fs::read_to_string(file_of(&url)).unwrap();
+    assert!(armored.starts_with("-----BEGIN AGE ENCRYPTED FILE-----"));
+
+    world.run(&format!("{PULL} {url} -i native")).success();
+
+    assert_pulled_the_sample(&world);
 }
 
 #[test]
 fn post_quantum_keys_need_a_plugin() {
     let world = taken();
-    let recipient = age_key(&world, "quantum", &["-pq"]);
-    assert!(recipient.starts_with("age1pq1"), "{recipient}");
-    let missing = push_with(&world, PLAIN, &[&recipient]);
-    refused(&missing, 78, "`age-plugin-pq`, which is not on PATH");
-    fs::write(world.path("quantum.txt"), format!("# ours\n{recipient}\n")).unwrap();
-    let mut from_file = ours(&world, "talosctl-snapshot-push");
-    let store = format!("file://{}", world.path("store").display());
-    from_file.args(["-f", "taken", &store, "-R", "quantum.txt"]);
-    refused(
-        &from_file.output().unwrap(),
-        78,
-        "`age-plugin-pq`, which is not on PATH",
-    );
-
     let classic = age_key(&world, "native", &[]);
-    refused(
-        &push_with(&world, &with_plugin(), &[&recipient, &classic]),
-        78,
-        "post-quantum",
-    );
+    let quantum = age_key(&world, "quantum", &["-pq"]);
+    assert!(quantum.starts_with("age1pq1"), "{quantum}");
+    fs::write(world.path("quantum.txt"), format!("# ours\n{quantum}\n")).unwrap();
+
+    world
+        .run(&format!("{PUSH} -r {quantum}"))
+        .refused(78, "`age-plugin-pq`, which is not on PATH");
+    world
+        .run(&format!("{PUSH} -R quantum.txt"))
+        .refused(78, "`age-plugin-pq`, which is not on PATH");
+    world
+        .run(&format!("{WITH_PLUGIN} {PUSH} -r {quantum} -r {classic}"))
+        .refused(78, "post-quantum");
+
     assert_eq!(fs::read_dir(world.path("store")).unwrap().count(), 0);
 }
 
@@ -202,37 +174,26 @@ fn post_quantum_keys_need_a_plugin() {
 fn post_quantum_keys_work_with_the_plugin() {
     let world = taken();
     let recipient = age_key(&world, "quantum", &["-pq"]);
-    let pushed = push_with(&world, &with_plugin(), &[&recipient]);
-    ok(&pushed);
-    let url = text(&pushed.stdout).trim().to_owned();
-    let stored = PathBuf::from(url.strip_prefix("file://").unwrap());
-    let opened = opened_by_age(&world, &stored, "quantum");
-    assert!(opened == talos_sim::sample::snapshot(SIZE), "other bytes");
+
+    let ours = stored(world.run(&format!("{WITH_PLUGIN} {PUSH} -r {recipient}")));
+    assert_age_opens(&world, &ours, "quantum");
 
     // age-keygen writes another identity format than the plugin expects, so the identity has to be
     // converted once.
-    refused(
-        &pull_with(&world, &with_plugin(), &url, "quantum"),
-        78,
-        "age-plugin-pq -identity",
-    );
-    let mut convert = age("age-plugin-pq");
-    convert
-        .args(["-identity", "-o"])
-        .arg(world.path("converted"));
-    printed(convert.arg(world.path("quantum")));
-    refused(
-        &pull_with(&world, PLAIN, &url, "converted"),
-        78,
-        "age-plugin-pq",
-    );
-    ok(&pull_with(&world, &with_plugin(), &url, "converted"));
-    let theirs = sealed_by_age(
-        &world,
-        "prod-2026-01-02T03:04:05Z.snap.zst.age",
-        &["-r", &recipient],
-    );
-    ok(&pull_with(&world, &with_plugin(), &theirs, "converted"));
-    let pulled = fs::read(world.path("pulled")).unwrap();
-    assert!(pulled == talos_sim::sample::snapshot(SIZE), "other bytes");
+    world
+        .run(&format!("{WITH_PLUGIN} {PULL} {ours} -i quantum"))
+        .refused(78, "age-plugin-pq -identity");
+    world
+        .run("$TOOLS/age-1.3/age-plugin-pq -identity -o converted quantum")
+        .success();
+    world
+        .run(&format!("{PULL} {ours} -i converted"))
+        .refused(78, "age-plugin-pq");
+
+    for url in [ours, sealed_by_age(&world, "prod", &["-r", &recipient])] {
+        world
+            .run(&format!("{WITH_PLUGIN} {PULL} {url} -i converted"))
+            .success();
+        assert_pulled_the_sample(&world);
+    }
 }

@@ -1,24 +1,27 @@
 //! Drills with the real kube-apiserver: they find what it cannot read, accept a good backup, and leave nothing.
 
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
-use std::time::Duration;
+use std::path::Path;
 
 use e2e::documents::blocks;
-use e2e::{Run, World, programs, repository, text, tool};
+use e2e::prelude::*;
+use e2e::{Background, tool};
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use talos_sim::Simulator;
 
 use crate::etcd_tools::ETCD_3_6;
-use crate::process::{back_up, ours_within, printed, wait_for};
-use crate::support::{code, ok};
+use crate::process::{printed, wait_for};
+use crate::worlds::{back_up, copy_machine_config};
 
-/// Time for a drill on a busy machine.
-const LIMIT: Duration = Duration::from_secs(180);
+/// The flags of a drill with the official programs.
+const OFFICIAL: &str = "--etcd $TOOLS/etcd-3.6/etcd \
+    --kube-apiserver $TOOLS/kube-apiserver/kube-apiserver --machine-config controlplane.yaml";
+/// The machine config with the encryption keys of the fixtures.
+const RIGHT_CONFIG: &str = "controlplane-documents.yaml";
 
 /// A Widget in a version that its definition no longer has.
 const WIDGET: &str = "/registry/example.org/widgets/old";
-/// Kubernetes 1.26 removed this version.
+/// In a version that Kubernetes has removed and can no longer decode.
 const AUTOSCALER: &str = "/registry/horizontalpodautoscalers/web/old";
 /// Kubernetes 1.25 removed this type.
 const POLICY: &str = "/registry/podsecuritypolicy/old";
@@ -26,52 +29,37 @@ const GADGET: &str = "/registry/example.net/gadgets/old";
 const GADGETS: &str =
     "/registry/apiextensions.k8s.io/customresourcedefinitions/gadgets.example.net";
 
-/// The flags of a drill with the official programs and a machine config from the fixtures.
-fn flags(config: &str) -> Vec<PathBuf> {
-    let config = repository().join("tests/fixtures").join(config);
-    let [etcd, api_server] = ["etcd-3.6/etcd", "kube-apiserver/kube-apiserver"].map(tool);
-    vec![
-        "--etcd".into(),
-        etcd,
-        "--kube-apiserver".into(),
-        api_server,
-        "--machine-config".into(),
-        config,
-    ]
-}
-
-fn world_with(snapshot: &str) -> World {
-    let world = World::serving(e2e::kubernetes::fixture(snapshot));
-    std::fs::write(
-        world.path("db.snapshot"),
-        e2e::kubernetes::fixture(snapshot),
-    )
-    .unwrap();
+/// Creates a world with a snapshot of the fixtures, also in `db.snapshot`, and its machine config.
+fn world_with(fixture: &str) -> World {
+    let snapshot = e2e::kubernetes::fixture(fixture);
+    let world = World::serving(snapshot.clone());
+    std::fs::write(world.path("db.snapshot"), snapshot).unwrap();
+    copy_machine_config(&world, RIGHT_CONFIG);
     world
 }
 
-fn drill(world: &World, config: &str) -> (i32, Value) {
-    let mut drill = ours_within(world, "talosctl-snapshot-inspect", LIMIT);
-    let drill = drill.args(["drill", "db.snapshot", "-o", "json"]);
-    let output = drill.args(flags(config)).output().unwrap();
-    let report = serde_json::from_slice(&output.stdout);
-    let report = report.unwrap_or_else(|_| panic!("{}", text(&output.stderr)));
-    (code(&output), report)
+fn drill(world: &World) -> Assert {
+    world.run(&format!(
+        "talosctl-snapshot-inspect drill db.snapshot -o json {OFFICIAL}"
+    ))
 }
 
 /// The check with this name.
 fn found<'a>(report: &'a Value, name: &str) -> &'a Value {
     let all = report["assertions"].as_array().unwrap();
-    let found = all.iter().find(|one| one["name"] == name);
+    let found = all.iter().find(|check| check["name"] == name);
     found.unwrap_or_else(|| panic!("no `{name}` in {report:#}"))
 }
 
 #[test]
 fn the_api_server_reads_every_object_of_a_good_backup() {
-    let (exit, report) = drill(&world_with("after"), "controlplane-documents.yaml");
-    assert_eq!(exit, 0, "{report:#}");
+    let report = drill(&world_with("after")).success().json();
+
     let all = report["assertions"].as_array().unwrap();
-    assert!(all.iter().all(|one| one["outcome"] == "ok"), "{report:#}");
+    assert!(
+        all.iter().all(|check| check["outcome"] == "ok"),
+        "{report:#}"
+    );
     let read = &report["kubernetes"];
     assert!(read["objects"].as_u64() > Some(100), "{report:#}");
     assert!(read["encrypted"].as_u64() > Some(0), "{report:#}");
@@ -82,24 +70,20 @@ fn the_api_server_reads_every_object_of_a_good_backup() {
 fn the_documented_rehearsal_reads_every_object() {
     let world = world_with("after");
     back_up(&world);
-    let config = repository().join("tests/fixtures/controlplane-documents.yaml");
-    std::fs::copy(config, world.path("controlplane.yaml")).unwrap();
-    let mut blocks = blocks("docs/operations.md").into_iter();
-    let block = blocks.find(|block| block.contains("--kube-apiserver"));
-    let [etcd, api_server] = ["etcd-3.6", "kube-apiserver/kube-apiserver"].map(tool);
-    let script = format!(
-        "PATH={}:$PATH\ncurl() {{ cp {} kube-apiserver; }}\n{}",
-        etcd.display(),
-        api_server.display(),
-        block.unwrap()
-    );
-    let mut bash = world.command("timeout");
-    bash.arg(LIMIT.as_secs().to_string());
-    let output = bash.args(["bash", "-ec", &script]).output().unwrap();
-    ok(&output);
-    let said = text(&output.stdout);
-    assert!(said.starts_with("good: "), "{said}");
-    assert!(said.contains("kube-apiserver"), "{said}");
+    let block = blocks("docs/operations.md")
+        .into_iter()
+        .find(|block| block.contains("--kube-apiserver"))
+        .unwrap();
+
+    world
+        .run(&format!(
+            "PATH=$TOOLS/etcd-3.6:$PATH
+            curl() {{ cp $TOOLS/kube-apiserver/kube-apiserver kube-apiserver; }}
+            {block}"
+        ))
+        .success()
+        .stdout(starts_with("good: "))
+        .stdout(contains("kube-apiserver"));
 }
 
 #[test]
@@ -109,8 +93,10 @@ fn a_wrong_encryption_key_is_found() {
         "controlplane-wrong-key.yaml",
         "controlplane-wrong-name.yaml",
     ] {
-        let (exit, report) = drill(&world, config);
-        assert_eq!(exit, 1, "{report:#}");
+        copy_machine_config(&world, config);
+
+        let report = drill(&world).code(1).json();
+
         let secrets = found(&report, "secrets");
         assert_eq!(secrets["outcome"], "failed", "{secrets}");
         let key = secrets["keys"][0].as_str().unwrap();
@@ -152,7 +138,7 @@ fn gadgets() -> Value {
 }
 
 /// A drill of the fixture with more keys.
-fn drill_with(values: &[(&str, Vec<u8>)]) -> (i32, Value) {
+fn drill_with(values: &[(&str, Vec<u8>)]) -> Assert {
     let folder = tempfile::tempdir().unwrap();
     let snapshot = folder.path().join("before.snapshot");
     std::fs::write(&snapshot, e2e::kubernetes::fixture("before")).unwrap();
@@ -168,14 +154,16 @@ fn drill_with(values: &[(&str, Vec<u8>)]) -> (i32, Value) {
         etcdctl.stdin(std::fs::File::open(world.path("value")).unwrap());
         printed(etcdctl.args(["put", key]));
     }
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
-    drill(&world, "controlplane-documents.yaml")
+    world.run("talosctl-snapshot-take -o db.snapshot").success();
+    copy_machine_config(&world, RIGHT_CONFIG);
+
+    drill(&world)
 }
 
 #[test]
 fn a_definition_that_cannot_be_decoded_fails_the_drill() {
-    let (exit, report) = drill_with(&[(GADGETS, b"{".to_vec())]);
-    assert_eq!(exit, 1, "{report:#}");
+    let report = drill_with(&[(GADGETS, b"{".to_vec())]).code(1).json();
+
     let found = found(&report, "customresourcedefinitions.apiextensions.k8s.io");
     assert_eq!(found["outcome"], "failed", "{found}");
 }
@@ -186,18 +174,21 @@ fn objects_that_the_api_server_cannot_decode_are_named() {
         let metadata = json!({"name": "old", "uid": "2"});
         json!({"apiVersion": version, "kind": kind, "metadata": metadata})
     };
-    let mut autoscaler = object("autoscaling/v2beta2", "HorizontalPodAutoscaler");
+    let mut autoscaler = object("autoscaling/v2alpha1", "HorizontalPodAutoscaler");
     autoscaler["metadata"]["namespace"] = "web".into();
     let json = |value: Value| value.to_string().into_bytes();
     let policy = b"k8s\0\x0a\x23\x0a\x0epolicy/v1beta1\x12\x11PodSecurityPolicy\x12\x00";
-    let (exit, report) = drill_with(&[
+
+    let report = drill_with(&[
         (WIDGET, json(object("example.org/v0", "Widget"))),
         (AUTOSCALER, json(autoscaler)),
         (GADGETS, json(gadgets())),
         (GADGET, json(object("example.net/v1", "Gadget"))),
         (POLICY, policy.to_vec()),
-    ]);
-    assert_eq!(exit, 1, "{report:#}");
+    ])
+    .code(1)
+    .json();
+
     for (name, outcome, key) in [
         ("widgets.example.org", "failed", WIDGET),
         ("horizontalpodautoscalers.autoscaling", "failed", AUTOSCALER),
@@ -216,22 +207,18 @@ fn every_drill_leaves_a_signed_record() {
     let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
     admin.write(&world.path("talosconfig")).unwrap();
     back_up(&world);
-    let kubectl = |arguments: &[&str], flags: &[PathBuf]| -> Output {
-        let mut kubectl = ours_within(&world, "kubectl-etcdbackup", LIMIT);
-        kubectl.args(arguments).args(flags).output().unwrap()
-    };
-    let verify = ["verify", "s3://backups/prod", "--drill", "-i", "key.txt"];
-    let good = kubectl(&verify, &flags("controlplane-documents.yaml"));
-    ok(&good);
+    let verify =
+        format!("kubectl-etcdbackup verify s3://backups/prod --drill -i key.txt {OFFICIAL}");
+
+    world.run(&verify).success();
     // The backup is good, but not with this machine config.
-    let wrong = kubectl(&verify, &flags("controlplane-wrong-key.yaml"));
-    assert_eq!(code(&wrong), 1, "{}", text(&wrong.stderr));
-    let list = ["list", "s3://backups/prod", "--drill", "--since", "1d"];
-    let table = kubectl(&list, &[]);
-    ok(&table);
-    assert_eq!(text(&table.stdout).lines().count(), 3, "{table:?}");
-    let records = kubectl(&[&list[..], &["-o", "json"]].concat(), &[]);
-    let records: Value = serde_json::from_slice(&records.stdout).unwrap();
+    copy_machine_config(&world, "controlplane-wrong-key.yaml");
+    world.run(&verify).code(1);
+
+    let list = "kubectl-etcdbackup list s3://backups/prod --drill --since 1d";
+    let table = world.run(list).success().stdout_text();
+    assert_eq!(table.lines().count(), 3, "{table}");
+    let records = world.run(&format!("{list} -o json")).success().json();
     for (record, verdict) in records
         .as_array()
         .unwrap()
@@ -259,12 +246,14 @@ fn processes_in(spool: &Path) -> Vec<String> {
 }
 
 /// Starts a drill that uses `spool`, and waits until its kube-apiserver runs.
-fn started(run: &mut Run, spool: &Path) -> Child {
-    run.args(["drill", "db.snapshot"])
-        .args(flags("controlplane-documents.yaml"))
-        .env("TMPDIR", spool);
-    let run = run.stdout(Stdio::null()).stderr(Stdio::null());
-    let child = run.spawn().unwrap();
+fn started(world: &World, spool: &Path) -> Background {
+    let drill = world
+        .script(&format!(
+            "talosctl-snapshot-inspect drill db.snapshot {OFFICIAL}"
+        ))
+        .env("TMPDIR", spool)
+        .start();
+
     wait_for("a running kube-apiserver", || {
         let names = processes_in(spool);
         names
@@ -272,7 +261,7 @@ fn started(run: &mut Run, spool: &Path) -> Child {
             .any(|name| name == "kube-apiserver")
             .then_some(())
     });
-    child
+    drill
 }
 
 #[test]
@@ -282,25 +271,25 @@ fn an_interrupted_drill_leaves_no_process_and_no_file() {
     std::fs::create_dir(&spool).unwrap();
     let spool = spool.canonicalize().unwrap();
     let left = || std::fs::read_dir(&spool).unwrap().count();
-    let inspect = || world.command(programs().join("talosctl-snapshot-inspect"));
 
-    let mut interrupted = started(&mut inspect(), &spool);
-    let id = interrupted.id().to_string();
-    printed(Command::new("kill").args(["-INT", &id]));
-    assert_eq!(interrupted.wait().unwrap().code(), Some(130));
+    let mut interrupted = started(&world, &spool);
+    interrupted.signal(Signal::INT);
+    interrupted.wait().code(130);
     assert_eq!(processes_in(&spool), [""; 0]);
     assert_eq!(left(), 0);
 
-    let mut killed = started(&mut inspect(), &spool);
-    killed.kill().unwrap();
-    killed.wait().unwrap();
+    let mut killed = started(&world, &spool);
+    killed.signal(Signal::KILL);
+    killed.wait().interrupted();
     wait_for("the end of all servers", || {
         processes_in(&spool).is_empty().then_some(())
     });
     assert_eq!(left(), 1);
-    let etcd = tool("etcd-3.6/etcd").display().to_string();
-    let mut next = inspect();
-    next.args(["drill", "db.snapshot", "--etcd", &etcd]);
-    ok(&next.env("TMPDIR", &spool).output().unwrap());
+
+    world
+        .script("talosctl-snapshot-inspect drill db.snapshot --etcd $TOOLS/etcd-3.6/etcd")
+        .env("TMPDIR", &spool)
+        .assert()
+        .success();
     assert_eq!(left(), 0);
 }

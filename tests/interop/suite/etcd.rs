@@ -2,21 +2,26 @@
 
 use std::fs;
 
+use e2e::prelude::*;
+
 use crate::etcd_tools::{ETCD_3_5, ETCD_3_6, ETCD_3_7, Release};
-use crate::process::{back_up_and_pull, ours, wait_for};
-use crate::support::ok;
+use crate::process::wait_for;
+use crate::worlds::back_up_and_pull;
 
 /// Backs up a live cluster of this release, pulls the backup and restores it.
 fn travels(release: Release, storage_version: &str) {
     let world = release.world("300");
     let live = world.talos.etcd_endpoints();
-    // etcd upgrades its storage version some seconds after its start.
-    let (pulled, status) = wait_for("the storage version", || {
-        fs::remove_file(world.path("pulled")).ok();
-        let pulled = back_up_and_pull(&world);
-        let status = release.status(&pulled);
-        (status["version"] == storage_version).then_some((pulled, status))
+    wait_for("the storage version", || {
+        live.iter()
+            .all(|member| release.storage_version(member) == storage_version)
+            .then_some(())
     });
+
+    let pulled = back_up_and_pull(&world);
+
+    let status = release.status(&pulled);
+    assert_eq!(status["version"], storage_version);
     let (hash, revision) = release.hash_of_server(&live[0]);
     assert_eq!(status["revision"], revision);
     assert_eq!(status["totalKey"], release.count(&live[0]));
@@ -48,11 +53,9 @@ fn a_backup_of_etcd_3_7_can_be_restored() {
 #[test]
 fn every_release_reads_the_same_from_a_snapshot_of_3_5() {
     let world = ETCD_3_5.world("200");
-    let take = ["-o", "taken"];
-    ok(&ours(&world, "talosctl-snapshot-take")
-        .args(take)
-        .output()
-        .unwrap());
+
+    world.run("talosctl-snapshot-take -o taken").success();
+
     let taken = world.path("taken");
     let (hash, revision) = ETCD_3_5.hash_of_server(&world.talos.etcd_endpoints()[0]);
     let [old, middle, new] = [ETCD_3_5, ETCD_3_6, ETCD_3_7].map(|release| release.status(&taken));
@@ -76,20 +79,16 @@ fn every_release_reads_the_same_from_a_snapshot_of_3_5() {
 #[test]
 fn snapshots_that_etcd_refuses_are_refused() {
     let world = ETCD_3_6.world("50");
-    ok(&ours(&world, "talosctl-snapshot-take")
-        .args(["-o", "taken"])
-        .output()
-        .unwrap());
+    world.run("talosctl-snapshot-take -o taken").success();
     let mut bytes = fs::read(world.path("taken")).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(world.path("flipped"), bytes).unwrap();
-    let push = ["-f", "flipped", "s3://backups/prod", "-R", "recipients.txt"];
-    let refused = ours(&world, "talosctl-snapshot-push")
-        .args(push)
-        .output()
-        .unwrap();
-    crate::support::refused(&refused, 65, "SHA-256");
+
+    world
+        .run("talosctl-snapshot-push -f flipped s3://backups/prod -R recipients.txt")
+        .refused(65, "SHA-256");
+
     let said = ETCD_3_6.refuses(&world.path("flipped"), &world.path("no"));
     assert!(said.contains("sha256"), "{said}");
 }

@@ -105,6 +105,13 @@ impl Release {
         json(command.args(["endpoint", "hashkv", "-w", "json"]))[0]["HashKV"].take()
     }
 
+    /// Storage version of a running member. It has none during its first seconds.
+    pub(crate) fn storage_version(self, endpoint: &str) -> Value {
+        let mut command = self.ctl(endpoint);
+        json(command.args(["endpoint", "status", "-w", "json"]))[0]["Status"]["storageVersion"]
+            .take()
+    }
+
     /// Hash and revision of a running member.
     pub(crate) fn hash_of_server(self, endpoint: &str) -> (u32, i64) {
         let said = self.hashes_of_server(endpoint);

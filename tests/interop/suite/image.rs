@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::TcpStream;
+use std::process::Stdio;
 
 use e2e::image::write_image;
 use e2e::tool;
@@ -12,7 +13,9 @@ use crate::process::{Running, free_port, json, other, printed, wait_for};
 pub(crate) fn registry() -> (Running, String) {
     let address = format!("127.0.0.1:{}", free_port());
     let mut registry = Running::server(&tool("crane/crane"), |command| {
-        command.args(["registry", "serve", "--address", &address]);
+        command
+            .args(["registry", "serve", "--address", &address])
+            .stderr(Stdio::null());
     });
     wait_for("the registry", || {
         assert!(!registry.has_ended(), "the registry ended");

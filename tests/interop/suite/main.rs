@@ -29,12 +29,7 @@ mod release;
 mod sealed_secrets;
 mod slow_line;
 mod stubs;
-#[allow(
-    dead_code,
-    reason = "shared with the end-to-end suite, which uses all of it"
-)]
-#[path = "../../e2e/tests/suite/support.rs"]
-mod support;
 mod talos_client;
 mod talos_server;
 mod workflows;
+mod worlds;

@@ -3,21 +3,24 @@
 use std::fs;
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Output, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use aws_sdk_s3::Client;
 use aws_sdk_s3::config::{BehaviorVersion, Builder, Credentials, Region};
 use aws_sdk_s3::presigning::PresigningConfig;
 use aws_sdk_s3::types::{BucketVersioningStatus, VersioningConfiguration};
-use e2e::{ACCESS_KEY, BUCKET, SECRET_KEY, World, text, tool};
+use e2e::prelude::*;
+use e2e::{ACCESS_KEY, SECRET_KEY, tool};
 use tokio::runtime::Runtime;
 
 use crate::etcd_tools::ETCD_3_5;
-use crate::process::{Running, free_port, ours, wait_for};
-use crate::support::{SIZE, code, ok, refused, serving};
+use crate::process::{Running, free_port, wait_for};
+use crate::worlds::{assert_pulled_the_sample, taken};
 
-const SNAPSHOTS: &str = "s3://backups/prod";
+const PUSH: &str = "talosctl-snapshot-push -f taken s3://backups/prod -R recipients.txt";
+const PRUNE: &str = "kubectl-etcdbackup prune s3://backups/prod --keep-last 2 --min-keep 2 \
+    --delete --allow-no-keep-within";
 
 /// A MinIO server with one bucket, an S3 client for the test itself, and a world for our programs.
 struct Minio {
@@ -72,35 +75,41 @@ impl Minio {
         minio
     }
 
-    /// Runs one of our programs with MinIO as the S3 endpoint.
-    fn ours(&self, program: &str, arguments: &[&str]) -> Output {
-        let mut command = ours(&self.world, program);
-        command.env("AWS_ENDPOINT_URL_S3", &self.endpoint);
-        command.args(arguments).output().unwrap()
+    /// Like [`World::run`], with MinIO as the S3 endpoint.
+    #[must_use]
+    #[track_caller]
+    fn run(&self, script: &str) -> Assert {
+        self.world
+            .script(script)
+            .env("AWS_ENDPOINT_URL_S3", &self.endpoint)
+            .assert()
     }
 
-    /// Stores a file and returns its key.
-    fn push(&self, file: &str, more: &[&str]) -> String {
-        let arguments = ["-f", file, SNAPSHOTS, "-R", "recipients.txt"];
-        let pushed = self.ours("talosctl-snapshot-push", &[&arguments, more].concat());
-        ok(&pushed);
-        let url = text(&pushed.stdout);
+    /// Runs a command that stores a backup, and returns its key.
+    #[track_caller]
+    fn store(&self, script: &str) -> String {
+        let url = self.run(script).success().stdout_text();
         let key = url.trim().strip_prefix("s3://backups/");
         key.unwrap_or_else(|| panic!("no URL of the bucket: {url}"))
             .to_owned()
     }
 
-    fn pull(&self, source: &str) -> Vec<u8> {
-        let arguments = [source, "-i", "key.txt", "-o", "pulled", "--force"];
-        ok(&self.ours("talosctl-snapshot-pull", &arguments));
-        fs::read(self.world.path("pulled")).unwrap()
+    /// Checks that this URL or prefix gives the sample.
+    #[track_caller]
+    fn assert_pulls(&self, source: &str) {
+        self.run(&format!(
+            "talosctl-snapshot-pull {source} -i key.txt -o pulled"
+        ))
+        .success();
+        assert_pulled_the_sample(&self.world);
     }
 
-    /// URLs printed by `list`.
+    /// URLs printed by `list`, which fails if there is none.
     fn listed(&self) -> Vec<String> {
-        let list = self.ours("kubectl-etcdbackup", &["list", SNAPSHOTS, "-o", "name"]);
-        assert_eq!(code(&list), i32::from(list.stdout.is_empty()));
-        text(&list.stdout).lines().map(str::to_owned).collect()
+        let list = self.run("kubectl-etcdbackup list s3://backups/prod -o name");
+        let urls: Vec<String> = list.stdout_text().lines().map(str::to_owned).collect();
+        list.code(i32::from(urls.is_empty()));
+        urls
     }
 
     /// Number of parts of an object.
@@ -118,11 +127,11 @@ impl Minio {
         self.runtime.block_on(request.send()).unwrap();
     }
 
-    /// A presigned URL that is valid for a minute.
+    /// A presigned URL that is valid for an hour.
     fn presigned(&self, key: &str) -> String {
-        let minute = PresigningConfig::expires_in(Duration::from_secs(60)).unwrap();
+        let hour = PresigningConfig::expires_in(Duration::from_hours(1)).unwrap();
         let request = self.client.get_object().bucket(BUCKET).key(key);
-        let signed = self.runtime.block_on(request.presigned(minute));
+        let signed = self.runtime.block_on(request.presigned(hour));
         signed.unwrap().uri().to_owned()
     }
 
@@ -132,33 +141,10 @@ impl Minio {
     }
 
     /// Stores a backup dated some minutes ago, when the certificate that signs it was already valid.
-    fn push_aged(&self, minutes: u64, more: &[&str]) {
-        let push = ["-f", "taken", SNAPSHOTS, "-R", "recipients.txt"];
-        let mut command = ours(&self.world, "talosctl-snapshot-push");
-        command
-            .env("AWS_ENDPOINT_URL_S3", &self.endpoint)
-            .env("ETCDBACKUP_TEST_CLOCK", ago(minutes))
-            .args(push)
-            .args(more);
-        ok(&command.output().unwrap());
-    }
-
-    fn prune(&self) -> String {
-        let arguments = [
-            "prune",
-            SNAPSHOTS,
-            "--keep-last",
-            "2",
-            "--min-keep",
-            "2",
-            "--delete",
-            "--allow-no-keep-within",
-        ];
-        let mut prune = ours(&self.world, "kubectl-etcdbackup");
-        prune.env("AWS_ENDPOINT_URL_S3", &self.endpoint);
-        let pruned = prune.args(arguments).output().unwrap();
-        ok(&pruned);
-        text(&pruned.stdout)
+    fn push_aged(&self, minutes: u64, flags: &str) {
+        let then = ago(minutes);
+        self.run(&format!("ETCDBACKUP_TEST_CLOCK={then} {PUSH} {flags}"))
+            .success();
     }
 
     /// Number of object versions and delete markers in the bucket.
@@ -205,49 +191,40 @@ fn client(endpoint: &str) -> Client {
     Client::from_conf(settings.build())
 }
 
-/// Creates a world with a snapshot in the file `taken`.
-fn taken() -> World {
-    let world = serving();
-    fs::write(world.path("taken"), talos_sim::sample::snapshot(SIZE)).unwrap();
-    world
-}
-
 #[test]
 fn a_small_snapshot_is_stored_as_one_object() {
     let minio = Minio::beside(taken());
-    let key = minio.push("taken", &[]);
+
+    let key = minio.store(PUSH);
+
     assert_eq!(minio.parts(&key), 1);
-    let sample = talos_sim::sample::snapshot(SIZE);
-    assert!(minio.pull(SNAPSHOTS) == sample, "other bytes");
-    assert!(
-        minio.pull(&format!("s3://{BUCKET}/{key}")) == sample,
-        "other bytes"
-    );
-    assert_eq!(minio.listed(), [format!("s3://{BUCKET}/{key}")]);
-    let list = ["list", SNAPSHOTS, "--max-age", "1h"];
-    ok(&minio.ours("kubectl-etcdbackup", &list));
+    minio.assert_pulls("s3://backups/prod");
+    minio.assert_pulls(&format!("s3://backups/{key}"));
+    assert_eq!(minio.listed(), [format!("s3://backups/{key}")]);
+    minio
+        .run("kubectl-etcdbackup list s3://backups/prod --max-age 1h")
+        .success();
 }
 
 #[test]
 fn a_large_snapshot_is_uploaded_in_parts() {
     let minio = Minio::beside(ETCD_3_5.world("20MiB"));
-    let arguments = [
-        "now",
-        "--direct",
-        SNAPSHOTS,
-        "-R",
-        "recipients.txt",
-        "--compress",
-        "none",
-    ];
-    for (more, size) in [(&[][..], 8 << 20), (&["--low-memory"], 5 << 20)] {
-        let now = minio.ours("kubectl-etcdbackup", &[&arguments, more].concat());
-        ok(&now);
-        let url = text(&now.stdout).trim().to_owned();
-        let pulled = minio.pull(&url);
-        let parts = minio.parts(url.strip_prefix("s3://backups/").unwrap());
+
+    for (flag, part_size) in [("", 8 << 20), ("--low-memory", 5 << 20)] {
+        let key = minio.store(&format!(
+            "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt \
+             --compress none {flag}"
+        ));
+        minio
+            .run(&format!(
+                "talosctl-snapshot-pull s3://backups/{key} -i key.txt -o pulled --force"
+            ))
+            .success();
+
+        let size = fs::metadata(minio.world.path("pulled")).unwrap().len();
+        let parts = minio.parts(&key);
         assert!(parts > 1, "{parts}");
-        assert_eq!(parts as usize, pulled.len().div_ceil(size), "{more:?}");
+        assert_eq!(u64::from(parts), size.div_ceil(part_size), "{flag}");
     }
     assert_eq!(minio.listed().len(), 2);
 }
@@ -255,23 +232,17 @@ fn a_large_snapshot_is_uploaded_in_parts() {
 #[test]
 fn a_damaged_snapshot_leaves_neither_object_nor_upload() {
     let minio = Minio::beside(ETCD_3_5.world("12MiB"));
-    let take = ["-o", "taken"];
-    ok(&minio.ours("talosctl-snapshot-take", &take));
+    minio.run("talosctl-snapshot-take -o taken").success();
     let path = minio.world.path("taken");
     let mut bytes = fs::read(&path).unwrap();
     let near_the_end = bytes.len() - 5000;
     bytes[near_the_end] ^= 1;
     fs::write(path, bytes).unwrap();
-    let push = [
-        "-f",
-        "taken",
-        SNAPSHOTS,
-        "-R",
-        "recipients.txt",
-        "--compress",
-        "none",
-    ];
-    refused(&minio.ours("talosctl-snapshot-push", &push), 65, "SHA-256");
+
+    minio
+        .run(&format!("{PUSH} --compress none"))
+        .refused(65, "SHA-256");
+
     assert!(minio.listed().is_empty());
     assert_eq!(minio.open_uploads(), 0);
 }
@@ -279,82 +250,55 @@ fn a_damaged_snapshot_leaves_neither_object_nor_upload() {
 #[test]
 fn presigned_urls_work_until_they_are_changed() {
     let minio = Minio::beside(taken());
-    let key = minio.push("taken", &[]);
-    let url = minio.presigned(&key);
-    let pull = || {
-        let arguments = [
-            "--url-file",
-            "url",
-            "-i",
-            "key.txt",
-            "-o",
-            "pulled",
-            "--force",
-            "--allow-unsigned",
-        ];
-        minio.ours("talosctl-snapshot-pull", &arguments)
-    };
+    let url = minio.presigned(&minio.store(PUSH));
+    let pull = "talosctl-snapshot-pull --url-file url -i key.txt -o pulled --allow-unsigned";
+
     fs::write(minio.world.path("url"), &url).unwrap();
-    ok(&pull());
-    let pulled = fs::read(minio.world.path("pulled")).unwrap();
-    assert!(pulled == talos_sim::sample::snapshot(SIZE), "other bytes");
-    fs::write(
-        minio.world.path("url"),
-        url.replace("Expires=60", "Expires=61"),
-    )
-    .unwrap();
-    refused(&pull(), 77, "URL");
+    minio.run(pull).success();
+    assert_pulled_the_sample(&minio.world);
+
+    let changed = url.replace("Expires=3600", "Expires=3601");
+    fs::write(minio.world.path("url"), changed).unwrap();
+    minio.run(pull).refused(77, "URL");
 }
 
 #[test]
 fn wrong_credentials_and_buckets_are_distinguished() {
     let minio = Minio::beside(taken());
-    let push = |destination: &str, key: &str, secret: &str| {
-        let mut command = ours(&minio.world, "talosctl-snapshot-push");
-        command
-            .env("AWS_ENDPOINT_URL_S3", &minio.endpoint)
-            .env("AWS_ACCESS_KEY_ID", key)
-            .env("AWS_SECRET_ACCESS_KEY", secret)
-            .args(["-f", "taken", destination, "-R", "recipients.txt"]);
-        command.output().unwrap()
-    };
-    refused(&push(SNAPSHOTS, ACCESS_KEY, "no-such-secret"), 77, BUCKET);
-    refused(&push(SNAPSHOTS, "NOSUCHKEY", SECRET_KEY), 77, BUCKET);
-    refused(
-        &push("s3://elsewhere/prod", ACCESS_KEY, SECRET_KEY),
-        78,
-        "elsewhere",
-    );
+
+    minio
+        .run(&format!("AWS_SECRET_ACCESS_KEY=no-such-secret {PUSH}"))
+        .refused(77, BUCKET);
+    minio
+        .run(&format!("AWS_ACCESS_KEY_ID=NOSUCHKEY {PUSH}"))
+        .refused(77, BUCKET);
+    minio
+        .run("talosctl-snapshot-push -f taken s3://elsewhere/prod -R recipients.txt")
+        .refused(78, "elsewhere");
+    minio
+        .run("talosctl-snapshot-pull s3://elsewhere/prod -i key.txt -o pulled")
+        .refused(78, "elsewhere");
+
     assert!(minio.listed().is_empty());
-    let pull = ["s3://elsewhere/prod", "-i", "key.txt", "-o", "pulled"];
-    refused(
-        &minio.ours("talosctl-snapshot-pull", &pull),
-        78,
-        "elsewhere",
-    );
 }
 
 #[test]
 fn deleted_backups_are_not_listed_in_a_versioned_bucket() {
     let minio = Minio::beside(taken());
     minio.keep_versions();
-    let first = minio.push("taken", &[]);
-    let second = minio.push("taken", &[]);
+    let first = minio.store(PUSH);
+    let second = minio.store(PUSH);
     assert_ne!(first, second);
+
     minio.delete(&second);
-    assert_eq!(minio.listed(), [format!("s3://{BUCKET}/{first}")]);
-    assert!(
-        minio.pull(SNAPSHOTS) == talos_sim::sample::snapshot(SIZE),
-        "other bytes"
-    );
-    let gone = [
-        &format!("s3://{BUCKET}/{second}"),
-        "-i",
-        "key.txt",
-        "-o",
-        "gone",
-    ];
-    refused(&minio.ours("talosctl-snapshot-pull", &gone), 78, &second);
+
+    assert_eq!(minio.listed(), [format!("s3://backups/{first}")]);
+    minio.assert_pulls("s3://backups/prod");
+    minio
+        .run(&format!(
+            "talosctl-snapshot-pull s3://backups/{second} -i key.txt -o gone"
+        ))
+        .refused(78, &second);
 }
 
 #[test]
@@ -362,12 +306,16 @@ fn prune_leaves_no_versions_and_no_delete_markers() {
     let minio = Minio::beside(taken());
     minio.keep_versions();
     for minutes in (0..6).rev() {
-        minio.push_aged(minutes, &[]);
+        minio.push_aged(minutes, "");
     }
-    let verify = ["verify", SNAPSHOTS];
-    ok(&minio.ours("kubectl-etcdbackup", &verify));
-    ok(&minio.ours("kubectl-etcdbackup", &verify));
-    minio.prune();
+    for _ in 0..2 {
+        minio
+            .run("kubectl-etcdbackup verify s3://backups/prod")
+            .success();
+    }
+
+    minio.run(PRUNE).success();
+
     assert_eq!(minio.listed().len(), 2);
     // Two backups, two signed manifests, and the two versions of the newest verification record.
     assert_eq!(minio.versions(), (8, 0));
@@ -378,27 +326,20 @@ fn prune_leaves_no_versions_and_no_delete_markers() {
 fn locked_objects_are_reported_and_kept() {
     let minio = Minio::with_bucket(taken(), true);
     for minutes in (0..5).rev() {
-        let locked = ["--lock-for", "2d", "--lock-mode", "compliance"];
-        minio.push_aged(minutes, if minutes == 3 { &locked } else { &[] });
+        let locked = "--lock-for 2d --lock-mode compliance";
+        minio.push_aged(minutes, if minutes == 3 { locked } else { "" });
     }
-    let table = minio.prune();
-    assert_eq!(table.matches("locked until").count(), 1, "{table}");
+
+    minio
+        .run(PRUNE)
+        .success()
+        .stdout(contains("locked until").count(1));
+
     assert_eq!(minio.listed().len(), 3);
     // Three backups and their signed manifests.
     assert_eq!(minio.versions(), (9, 0));
-    let plain = Minio::beside(taken());
-    let push = [
-        "-f",
-        "taken",
-        SNAPSHOTS,
-        "-R",
-        "recipients.txt",
-        "--lock-for",
-        "1d",
-    ];
-    refused(
-        &plain.ours("talosctl-snapshot-push", &push),
-        78,
-        "--lock-for",
-    );
+
+    Minio::beside(taken())
+        .run(&format!("{PUSH} --lock-for 1d"))
+        .refused(78, "--lock-for");
 }

@@ -2,17 +2,14 @@
 //! learners, and it survives a compaction, a defragmentation and crashes. Meanwhile, etcd's own checks
 //! compare the members.
 
-use std::time::Duration;
-
-use e2e::{World, programs, text, tool};
+use e2e::prelude::*;
+use e2e::{text, tool};
 use talos_sim::Simulator;
 
 use crate::etcd_tools::{ETCD_3_5_LATEST, ETCD_3_6, ETCD_3_7, Release};
-use crate::process::{back_up, json, other, ours, ours_within, printed, wait_for};
-use crate::support::ok;
+use crate::process::{printed, wait_for};
+use crate::worlds::back_up;
 
-/// Time for a restore on a busy machine.
-const LIMIT: Duration = Duration::from_secs(180);
 /// It has no encryption keys, because the objects are not encrypted.
 const MACHINE_CONFIG: &str = "version: v1alpha1\nmachine:\n  type: controlplane\n";
 
@@ -31,29 +28,32 @@ fn cluster(release: Release) -> World {
 
 /// Takes a snapshot, wipes all nodes and restores the snapshot on one of them. The others join.
 fn restore(world: &World) {
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
+    world.run("talosctl-snapshot-take -o db.snapshot").success();
+
     world.talos.wipe_nodes(0..3).unwrap();
     for node in 0..3 {
         world.talos.await_etcd(node, "Preparing").unwrap();
     }
-    let node = world.talos.address(0);
-    let mut bootstrap = ours_within(world, "talosctl-recover-bootstrap", LIMIT);
-    bootstrap.args(["-n", &node, "db.snapshot"]);
-    ok(&bootstrap.output().unwrap());
+
+    world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .success();
 }
 
 /// Restores the new store from a file, with etcd's own tool. The server calculates the same hash as
 /// our program, which only reads the file.
 fn keeps_its_hash(release: Release, world: &World) {
     back_up(world);
-    let mut pull = ours(world, "talosctl-snapshot-pull");
-    pull.args(["s3://backups/prod", "-i", "key.txt", "--bump-revision"]);
-    ok(&pull.args(["-o", "new.snapshot"]).output().unwrap());
-    let file = world.path("new.snapshot");
-    let mut status = other(&programs().join("talosctl-snapshot-inspect"));
-    let status = json(status.args(["status", "-o", "json"]).arg(&file));
+    world
+        .run("talosctl-snapshot-pull s3://backups/prod -i key.txt --bump-revision -o new.snapshot")
+        .success();
+    let status = world
+        .run("talosctl-snapshot-inspect status -o json new.snapshot")
+        .success()
+        .json();
+
     let data = world.path("restored");
-    release.restore(&file, &data);
+    release.restore(&world.path("new.snapshot"), &data);
     let server = release.serve(&data);
     let (hash, revision) = release.hash_of_server(&server.endpoint);
     assert_eq!(status["hashkv"]["hash"], hash, "{status}");

@@ -1,18 +1,18 @@
 //! Starts other programs with a timeout, or in the background until the test ends.
 
 use std::io::{BufRead as _, BufReader};
-use std::path::{Path, PathBuf};
+use std::net::TcpListener;
+use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use e2e::{Run, World, programs, text};
+use e2e::text;
 use serde_json::Value;
 
-use crate::support::ok;
-
 /// Time for a program to start or to answer.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(180);
 /// Time for a program to end after its stdin was closed.
 const FAREWELL: Duration = Duration::from_secs(5);
 const POLL: Duration = Duration::from_millis(50);
@@ -21,50 +21,10 @@ const POLL: Duration = Duration::from_millis(50);
 pub(crate) fn other(program: &Path) -> Command {
     let mut command = Command::new("timeout");
     command.env_clear().env("PATH", "/usr/bin:/bin");
-    command.args(limit(PATIENCE)).arg(program);
     command
-}
-
-/// One of our programs with the environment of a world and a timeout.
-pub(crate) fn ours(world: &World, program: &str) -> Run {
-    ours_within(world, program, PATIENCE)
-}
-
-/// Like [`ours`], with another timeout.
-pub(crate) fn ours_within(world: &World, program: &str, patience: Duration) -> Run {
-    let mut run = world.command("timeout");
-    run.args(limit(patience)).arg(programs().join(program));
-    run
-}
-
-fn limit(patience: Duration) -> [String; 2] {
-    ["--kill-after=5".to_owned(), patience.as_secs().to_string()]
-}
-
-/// Backs up the world's cluster to its store.
-pub(crate) fn back_up(world: &World) {
-    let now = [
-        "now",
-        "--direct",
-        "s3://backups/prod",
-        "-R",
-        "recipients.txt",
-    ];
-    ok(&ours(world, "kubectl-etcdbackup")
-        .args(now)
-        .output()
-        .unwrap());
-}
-
-/// Like [`back_up`], then pulls the backup and returns its file.
-pub(crate) fn back_up_and_pull(world: &World) -> PathBuf {
-    back_up(world);
-    let pull = ["s3://backups/prod", "-i", "key.txt", "-o", "pulled"];
-    ok(&ours(world, "talosctl-snapshot-pull")
-        .args(pull)
-        .output()
-        .unwrap());
-    world.path("pulled")
+        .args(["--kill-after=5", &PATIENCE.as_secs().to_string()])
+        .arg(program);
+    command
 }
 
 /// Stdout of a program that must succeed.
@@ -152,30 +112,29 @@ impl Drop for Running {
 }
 
 /// Repeats a function until it returns a value.
-pub(crate) fn wait_for<T>(what: &str, ask: impl FnMut() -> Option<T>) -> T {
-    wait_within(PATIENCE, what, ask)
-}
-
-/// Like [`wait_for`], with another timeout.
-pub(crate) fn wait_within<T>(
-    patience: Duration,
-    what: &str,
-    mut ask: impl FnMut() -> Option<T>,
-) -> T {
-    let until = Instant::now() + patience;
+pub(crate) fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
+    let until = Instant::now() + PATIENCE;
     loop {
         if let Some(answer) = ask() {
             return answer;
         }
-        assert!(Instant::now() < until, "{what}: not within {patience:?}");
+        assert!(Instant::now() < until, "{what}: not within {PATIENCE:?}");
         std::thread::sleep(POLL);
     }
 }
 
+/// A port for a server that cannot choose its own. It is below the range from which the kernel assigns
+/// ports, so no connection of another test takes it before the server has started.
 pub(crate) fn free_port() -> u16 {
-    std::net::TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap()
-        .port()
+    const FIRST: u32 = 20_000;
+    const COUNT: u32 = 12_000;
+    static USED: AtomicU32 = AtomicU32::new(0);
+
+    // Two runs of the suite start at different ports.
+    let start = std::process::id() * 200;
+    (0..COUNT)
+        .map(|_| FIRST + (start + USED.fetch_add(1, Ordering::Relaxed)) % COUNT)
+        .map(|port| u16::try_from(port).unwrap())
+        .find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok())
+        .expect("a free port")
 }

@@ -6,8 +6,8 @@ use std::process::Stdio;
 use e2e::documents::blocks;
 use e2e::{repository, text, tool};
 
-use crate::process::{other, printed};
-use crate::support::{ok, serving};
+use crate::process::other;
+use crate::worlds::serving;
 
 const KEYS: &str = "[default]\naws_access_key_id = MINE\naws_secret_access_key = this-one\n";
 
@@ -23,7 +23,11 @@ fn the_documented_sealed_secret_contains_the_credentials() {
     let kubeseal = tool("kubeseal/kubeseal");
     let certificate = fixture("tls.crt");
     let kubeseal_here = format!("{} --cert {} ", kubeseal.display(), certificate.display());
-    ok(&world.shell(&block.replace("kubeseal ", &kubeseal_here)));
+
+    world
+        .run(&block.replace("kubeseal ", &kubeseal_here))
+        .success();
+
     let sealed = fs::File::open(world.path("etcdbackup/s3-secret.yaml")).unwrap();
     let opened = other(&kubeseal)
         .args(["--recovery-unseal", "-o", "yaml", "--recovery-private-key"])
@@ -39,6 +43,5 @@ fn the_documented_sealed_secret_contains_the_credentials() {
         .lines()
         .find_map(|line| line.trim().strip_prefix("credentials: "));
     fs::write(world.path("value"), value.unwrap()).unwrap();
-    let mut decode = std::process::Command::new("/usr/bin/base64");
-    assert_eq!(printed(decode.arg("-d").arg(world.path("value"))), KEYS);
+    world.run("base64 -d value").success().stdout(KEYS);
 }

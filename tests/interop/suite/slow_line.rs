@@ -6,15 +6,11 @@ use std::net::{Shutdown, TcpListener, TcpStream};
 use std::thread::{sleep, spawn};
 use std::time::{Duration, Instant};
 
-use e2e::Run;
-
-use crate::support::ok;
+use e2e::prelude::*;
 
 /// Seven megabytes take 70 s. grpc-go closes the connection after 40 s if the client pings every 10
 /// s.
 const BYTES_PER_SECOND: f64 = 100_000.0;
-/// Timeout for one of our programs with this connection.
-pub(crate) const PATIENCE: Duration = Duration::from_mins(5);
 
 /// Forwards connections to `server` at a limited speed and returns the address to connect to.
 pub(crate) fn slow_line(server: &str) -> String {
@@ -46,10 +42,16 @@ fn forward(mut from: TcpStream, mut to: TcpStream) {
     to.shutdown(Shutdown::Write).ok();
 }
 
-/// Runs a program that must succeed, and take longer than a minute.
-pub(crate) fn assert_lasts_over_a_minute(program: &mut Run) {
+/// Runs a command that must succeed, and take longer than a minute.
+#[track_caller]
+pub(crate) fn assert_lasts_over_a_minute(world: &World, command: &str) {
     let start = Instant::now();
-    ok(&program.output().unwrap());
+    world
+        .script(command)
+        .env(e2e::SPEED, "1")
+        .assert()
+        .success();
+
     let elapsed = start.elapsed();
     assert!(elapsed > Duration::from_mins(1), "only {elapsed:?}");
 }

@@ -3,13 +3,12 @@
 
 use std::fs;
 
-use e2e::World;
+use e2e::prelude::*;
 use serde_json::{Value, json};
 
-use crate::process::{back_up_and_pull, ours, ours_within};
-use crate::slow_line::{PATIENCE, assert_lasts_over_a_minute, slow_line};
+use crate::slow_line::{assert_lasts_over_a_minute, slow_line};
 use crate::stubs::Stubs;
-use crate::support::{ok, refused};
+use crate::worlds::back_up_and_pull;
 
 /// Addresses of the nodes. They are not reachable directly, only through the endpoint.
 const ADDRESSES: [&str; 4] = ["10.5.0.2", "10.5.0.3", "fd00::4", "10.5.0.5"];
@@ -86,10 +85,9 @@ fn mixed() -> [Value; 4] {
 #[test]
 fn the_snapshot_comes_from_the_healthiest_follower() {
     let stubs = start(mixed());
-    ok(&ours(&stubs.world, "talosctl-snapshot-take")
-        .args(["-o", "taken"])
-        .output()
-        .unwrap());
+
+    stubs.world.run("talosctl-snapshot-take -o taken").success();
+
     assert!(
         taken(&stubs) == snapshot(2),
         "the snapshot is from another node"
@@ -121,10 +119,9 @@ fn without_a_healthy_follower_the_snapshot_comes_from_the_leader() {
         status(3, &json!({"raftAppliedIndex": "7"})),
         status(LEADER, &json!({})),
     ]);
-    ok(&ours(&stubs.world, "talosctl-snapshot-take")
-        .args(["-o", "taken"])
-        .output()
-        .unwrap());
+
+    stubs.world.run("talosctl-snapshot-take -o taken").success();
+
     assert_eq!(asked(&stubs), ["10.5.0.5"]);
     assert!(
         taken(&stubs) == snapshot(3),
@@ -145,20 +142,21 @@ fn a_truncated_stream_is_retried_on_another_member() {
 #[test]
 fn only_the_specified_node_is_used() {
     let stubs = start(mixed());
-    let take = |node: &str| {
-        let arguments = ["-n", node, "-o", "taken", "--force"];
-        ours(&stubs.world, "talosctl-snapshot-take")
-            .args(arguments)
-            .output()
-            .unwrap()
-    };
-    ok(&take("10.5.0.2"));
+
+    stubs
+        .world
+        .run("talosctl-snapshot-take -n 10.5.0.2 -o taken")
+        .success();
     assert!(
         taken(&stubs) == snapshot(0),
         "the snapshot is from another node"
     );
     assert_eq!(stubs.calls().len(), 1);
-    refused(&take("10.5.0.99"), 69, "10.5.0.99");
+
+    stubs
+        .world
+        .run("talosctl-snapshot-take -n 10.5.0.99 -o taken --force")
+        .refused(69, "10.5.0.99");
 }
 
 #[test]
@@ -170,13 +168,12 @@ fn a_download_over_a_slow_line_arrives() {
         let file = stubs.world.path(&format!("snapshot-{index}"));
         fs::write(file, &large).unwrap();
     }
+    let line = slow_line(&stubs.endpoint);
+
     assert_lasts_over_a_minute(
-        ours_within(&stubs.world, "talosctl-snapshot-take", PATIENCE).args([
-            "-e",
-            &slow_line(&stubs.endpoint),
-            "-o",
-            "taken",
-        ]),
+        &stubs.world,
+        &format!("talosctl-snapshot-take -e {line} -o taken"),
     );
+
     assert!(taken(&stubs) == large, "other bytes");
 }

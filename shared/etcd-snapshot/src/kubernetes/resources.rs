@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-/// Each resource in each version of its API, written by `tests/interop/kube-apiserver/resources`.
+/// Each resource in each version of its API, written by `tests/interop/kubernetes/resources`.
 const TABLE: &str = include_str!("resources.txt");
 /// Resources whose path in etcd differs from their name.
 const PATHS: &[(&str, &str)] = &[

@@ -2,10 +2,10 @@
 //! custom resources. git and kustomize fetch the manifests like those of a release.
 
 use std::fs;
-use std::process::Output;
 
 use e2e::documents::fenced;
-use e2e::{World, repository, text, tool};
+use e2e::prelude::*;
+use e2e::{repository, tool};
 use serde_json::{Value, json};
 
 use super::api_server::ApiServers;
@@ -33,7 +33,7 @@ impl Installation {
         let release = tempfile::tempdir().unwrap();
         let manifests = repository().join("kubernetes");
         let copy = format!("cp -r {} {}", manifests.display(), release.path().display());
-        assert!(world.shell(&copy).status.success());
+        world.run(&copy).success();
         let tag = concat!("v", env!("CARGO_PKG_VERSION"));
         github.repository("etcdbackup/etcdbackup.git", release.path(), tag);
         Self {
@@ -43,28 +43,27 @@ impl Installation {
         }
     }
 
-    fn try_run(&self, script: &str) -> Output {
-        let mut bash = self.world.command("timeout");
-        bash.args(["120", "bash", "-o", "pipefail", "-ec", script]);
-        bash.env("KUBECONFIG", self.servers.kubeconfig());
-        bash.envs(self.github.as_files()).output().unwrap()
+    #[must_use]
+    #[track_caller]
+    fn try_run(&self, script: &str) -> Assert {
+        self.world
+            .script(script)
+            .env("KUBECONFIG", self.servers.kubeconfig())
+            .envs(self.github.as_files())
+            .assert()
     }
 
-    /// Runs commands that must succeed.
+    /// Runs commands that must succeed, and returns their stdout.
+    #[track_caller]
     fn run(&self, script: &str) -> String {
-        let output = self.try_run(script);
-        assert!(
-            output.status.success(),
-            "{script}\n{}",
-            text(&output.stderr)
-        );
-        text(&output.stdout)
+        self.try_run(script).success().stdout_text()
     }
 
     /// Asks the API server whether it would accept these objects.
-    fn check(&self, objects: &str) -> Output {
+    fn check(&self, objects: &str) -> Assert {
         fs::write(self.world.path("objects.yaml"), objects).unwrap();
         self.try_run("kubectl apply --dry-run=server --validate=strict -f objects.yaml")
+            .append_context("objects", objects.to_owned())
     }
 }
 
@@ -94,11 +93,12 @@ fn the_manifests_are_installed_as_documented() {
         "metadata": {"name": "etcdbackup", "namespace": "etcdbackup"},
         "spec": cron_job["spec"]["jobTemplate"]["spec"]["template"]["spec"],
     });
-    let accepted = installation.check(&pod.to_string());
-    assert!(accepted.status.success(), "{}", text(&accepted.stderr));
+    installation.check(&pod.to_string()).success();
+
     pod["spec"]["securityContext"] = json!({});
-    let refused = installation.check(&pod.to_string());
-    assert!(text(&refused.stderr).contains("violates PodSecurity"));
+    installation
+        .check(&pod.to_string())
+        .stderr(contains("violates PodSecurity"));
 }
 
 #[test]
@@ -128,8 +128,8 @@ fn the_components_and_examples_are_valid() {
     )
     .unwrap();
     let roles = fs::read_to_string(format!("{source}/examples/roles.yaml")).unwrap();
-    let accepted = installation.check(&roles);
-    assert!(accepted.status.success(), "{}", text(&accepted.stderr));
+    installation.check(&roles).success();
+
     // These fetch the manifests from Git.
     let template = "cluster-template/kubernetes/apps/etcdbackup";
     let overlays = ["overlay", template, &format!("{template}/etcdbackup/app")];
@@ -153,13 +153,9 @@ fn the_components_and_examples_are_valid() {
         sets.push(fs::read_to_string(format!("{source}/examples/{name}.yaml")).unwrap());
     }
     for objects in sets {
-        let output = installation.check(&objects);
-        assert!(
-            output.status.success(),
-            "{objects}\n{}",
-            text(&output.stderr)
-        );
-        let wrong = installation.check(&objects.replace("\nspec:\n", "\nspec:\n  unknown: true\n"));
-        assert!(text(&wrong.stderr).contains("unknown field"), "{objects}");
+        installation.check(&objects).success();
+        installation
+            .check(&objects.replace("\nspec:\n", "\nspec:\n  unknown: true\n"))
+            .stderr(contains("unknown field"));
     }
 }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::thread::sleep;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use e2e::{World, repository, tool};
 use serde_json::Value;
@@ -15,11 +15,8 @@ use talos_sim::Simulator;
 use super::admin;
 use super::api_server::ApiServers;
 use crate::etcd_tools::{ETCD_3_5_LATEST, ETCD_3_6, ETCD_3_7, Release};
-use crate::process::{Running, json, other, ours_within, printed, wait_for};
-use crate::support::ok;
+use crate::process::{PATIENCE, Running, json, other, printed, wait_for};
 
-/// Time for a restore on a busy machine.
-const LIMIT: Duration = Duration::from_secs(180);
 /// Time for the informer to notice the restore. After an outage, client-go waits up to 45 s before
 /// it reconnects.
 const SILENCE: Duration = Duration::from_secs(60);
@@ -54,15 +51,11 @@ impl Informer {
 
     /// Waits until it sees these `ConfigMaps`.
     pub(super) fn await_view(&self, listed: &View) {
-        let mut last = View::new();
-        for _ in 0..SILENCE.as_secs() {
-            last = self.seen();
-            if last == *listed {
-                return;
-            }
-            sleep(Duration::from_secs(1));
+        let deadline = Instant::now() + PATIENCE;
+        while self.seen() != *listed && Instant::now() < deadline {
+            sleep(Duration::from_millis(100));
         }
-        assert_eq!(last, *listed);
+        assert_eq!(self.seen(), *listed);
     }
 }
 
@@ -122,10 +115,12 @@ impl Watched {
     }
 
     /// Takes a snapshot, makes many changes, wipes etcd and restores the snapshot.
-    fn restore(&mut self, more: &[&str]) {
+    fn restore(&mut self, flags: &str) {
         self.create("kept");
-        let take = ["-o", "db.snapshot"];
-        ok(&self.world.ours("talosctl-snapshot-take", &take));
+        self.world
+            .run("talosctl-snapshot-take -o db.snapshot")
+            .success();
+
         self.create("ghost");
         let patch = r#"{"data":{"state":"new"}}"#;
         printed(&mut self.kubectl(&["patch", "configmap", "kept", "-p", patch]));
@@ -133,12 +128,14 @@ impl Watched {
         wait_for("the informer", || {
             (self.informer.seen() == self.listed()).then_some(())
         });
+
         self.world.talos.wipe(0).unwrap();
         self.world.talos.await_etcd(0, "Preparing").unwrap();
-        let node = self.world.talos.address(0);
-        let mut bootstrap = ours_within(&self.world, "talosctl-recover-bootstrap", LIMIT);
-        bootstrap.args(["-n", &node, "db.snapshot"]).args(more);
-        ok(&bootstrap.output().unwrap());
+        self.world
+            .run(&format!(
+                "talosctl-recover-bootstrap -n $NODE1 db.snapshot {flags}"
+            ))
+            .success();
         self.servers.restart();
         self.create("new");
     }
@@ -152,7 +149,7 @@ impl Watched {
 
 fn sees_the_restored_state(release: Release) {
     let mut watched = Watched::start(release);
-    watched.restore(&[]);
+    watched.restore("");
     let listed = watched.listed();
     assert_eq!(listed["kept"]["state"], "old");
     assert!(listed.contains_key("new") && !listed.contains_key("ghost"));
@@ -177,7 +174,7 @@ fn a_running_informer_notices_a_restore_on_etcd_3_7() {
 #[test]
 fn a_running_informer_misses_a_restore_without_a_raised_revision() {
     let mut watched = Watched::start(ETCD_3_6);
-    watched.restore(&["--keep-revision"]);
+    watched.restore("--keep-revision");
     sleep(SILENCE);
     let seen = watched.informer.seen();
     assert_eq!(seen["kept"]["state"], "new");

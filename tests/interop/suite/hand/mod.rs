@@ -15,16 +15,12 @@ mod salvage;
 mod signature;
 mod undelete;
 
-use std::process::Output;
-
 use e2e::documents::blocks;
-use e2e::{World, text, tool};
+use e2e::prelude::*;
+use e2e::tool;
 use talos_sim::{Builder, Simulator};
 
 use crate::process::wait_for;
-
-/// Seconds for a restore on a busy machine.
-const LIMIT: &str = "180";
 
 /// Three control plane nodes and two workers with the etcd of Talos 1.13.
 fn cluster() -> Builder {
@@ -76,36 +72,32 @@ fn script(talos: &Simulator, block: &str) -> String {
     )
 }
 
-/// Runs a block in bash.
-fn typed(world: &World, block: &str) -> Output {
-    let script = script(&world.talos, block);
-    let mut bash = world.command("timeout");
-    bash.args([LIMIT, "bash", "-o", "pipefail", "-c", &script]);
-    // The AWS CLI requires a region.
-    bash.env("AWS_DEFAULT_REGION", "us-east-1");
-    bash.output().unwrap()
-}
-
-/// Stdout and stderr.
-fn both(output: &Output) -> String {
-    text(&output.stdout) + &text(&output.stderr)
+/// Runs a block like a shell at a terminal, which goes on after a command that fails.
+#[must_use]
+#[track_caller]
+fn typed(world: &World, block: &str) -> Assert {
+    world
+        .script(&format!("set +e\n{}", script(&world.talos, block)))
+        // The AWS CLI requires a region.
+        .env("AWS_DEFAULT_REGION", "us-east-1")
+        .assert()
 }
 
 /// Checks that a block succeeds and prints these words.
+#[track_caller]
 fn tells(world: &World, block: &str, words: &[&str]) -> String {
-    let output = typed(world, block);
-    let ended = output.status;
-    assert!(ended.success(), "{block}\n{ended}\n{}", both(&output));
-    printed(world, block, &output, words)
+    printed(world, block, &typed(world, block).success(), words)
 }
 
 /// Checks that a block prints these words. Its exit code is ignored.
+#[track_caller]
 fn says(world: &World, block: &str, words: &[&str]) -> String {
     printed(world, block, &typed(world, block), words)
 }
 
-fn printed(world: &World, block: &str, output: &Output, words: &[&str]) -> String {
-    let said = both(output);
+#[track_caller]
+fn printed(world: &World, block: &str, run: &Assert, words: &[&str]) -> String {
+    let said = run.all_text();
     for word in words {
         let word = here(&world.talos, word);
         assert!(said.contains(&word), "`{word}` is not in:\n{block}\n{said}");
@@ -116,7 +108,7 @@ fn printed(world: &World, block: &str, output: &Output, words: &[&str]) -> Strin
 /// Repeats a block until it prints these words.
 fn comes_to_tell(world: &World, block: &str, words: &[&str]) {
     wait_for(block, || {
-        let said = both(&typed(world, block));
+        let said = typed(world, block).all_text();
         words.iter().all(|word| said.contains(word)).then_some(())
     });
 }

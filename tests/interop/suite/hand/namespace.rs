@@ -3,12 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use e2e::{World, repository};
-
 use super::api_server::ApiServers;
 use super::*;
-use crate::process::ours;
-use crate::support::ok;
+use crate::worlds::copy_machine_config;
 
 const PAGE: &str = "docs/restore-objects.md";
 
@@ -24,18 +21,14 @@ fn world() -> (World, ApiServers) {
             .restored_from(&snapshot),
     );
     fixture(&world, "before", "before.snapshot");
-    let place = ["s3://backups/prod", "-R", "recipients.txt"];
-    let push = [
-        &["-f", "before.snapshot", "--cluster-name", "prod"],
-        &place[..],
-    ]
-    .concat();
-    ok(&ours(&world, "talosctl-snapshot-push")
-        .args(push)
-        .output()
-        .unwrap());
-    let config = repository().join("tests/fixtures/controlplane-v1alpha1.yaml");
-    std::fs::copy(config, world.path("controlplane.yaml")).unwrap();
+    world
+        .run(
+            "talosctl-snapshot-push -f before.snapshot --cluster-name prod \
+             s3://backups/prod -R recipients.txt",
+        )
+        .success();
+    copy_machine_config(&world, "controlplane-v1alpha1.yaml");
+
     let servers = ApiServers::over(&world);
     let access = of(
         "docs/recovery/access.md",

@@ -1,11 +1,9 @@
 //! kubectl shows the same for an opened backup as for the cluster that it was taken from.
 
-use e2e::{repository, text, tool};
-
 use super::api_server::ApiServers;
 use super::{admin, cluster};
-use crate::process::{ours, printed};
-use crate::support::ok;
+use crate::process::printed;
+use crate::worlds::copy_machine_config;
 
 /// Each command shows objects in another way.
 const COMMANDS: &[&str] = &[
@@ -30,23 +28,20 @@ fn kubectl_shows_a_backup_like_the_live_cluster() {
     let talos = cluster().control_planes(1).workers(0);
     let world = admin(talos.restored_from(&snapshot));
     let servers = ApiServers::over(&world);
-    ok(&ours(&world, "talosctl-snapshot-take")
-        .args(["-o", "db.snapshot"])
-        .output()
-        .unwrap());
+    copy_machine_config(&world, "controlplane-documents.yaml");
+    world.run("talosctl-snapshot-take -o db.snapshot").success();
+
     for command in COMMANDS {
         let words: Vec<&str> = command.split(' ').collect();
         let live = printed(&mut servers.kubectl(&world, &words));
-        let opened = ours(&world, "kubectl-etcdbackup")
-            .args(["open", "db.snapshot", "--machine-config"])
-            .arg(repository().join("tests/fixtures/controlplane-documents.yaml"))
-            .arg("--")
-            .arg(tool("kubectl/kubectl"))
-            .args(&words)
-            .output()
-            .unwrap();
-        ok(&opened);
         assert!(!live.is_empty(), "kubectl {command}");
-        assert_eq!(text(&opened.stdout), live, "kubectl {command}");
+
+        world
+            .run(&format!(
+                "kubectl-etcdbackup open db.snapshot --machine-config controlplane.yaml \
+                 -- kubectl {command}"
+            ))
+            .success()
+            .stdout(live);
     }
 }

@@ -1,7 +1,6 @@
 //! Runs the pages about access to the nodes, saved machine configs and replaced nodes, and what a node needs.
 
 use std::fs;
-use std::process::Output;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -104,10 +103,9 @@ fn a_replaced_node_gets_its_config_by_hand() {
         "talosctl -n 10.0.0.4 -e 10.0.0.4 version --insecure",
     );
     let answer = alone(&talos, folder.path(), &is_it);
-    assert!(served(&answer), "{}", both(&answer));
+    assert!(served(&answer), "{}", answer.all_text());
     let apply = of(CONFIGS, "talosctl -n 10.0.0.4 -e 10.0.0.4 apply-config");
-    let applied = alone(&talos, folder.path(), &apply);
-    assert!(applied.status.success(), "{}", both(&applied));
+    alone(&talos, folder.path(), &apply).success();
     talos
         .talosconfig(&["os:admin"])
         .unwrap()
@@ -115,18 +113,18 @@ fn a_replaced_node_gets_its_config_by_hand() {
         .unwrap();
     let then = "talosctl -n 10.0.0.4 -e 10.0.0.4 service etcd";
     wait_for("the node with its new config", || {
-        let said = both(&alone(&talos, folder.path(), then));
+        let said = alone(&talos, folder.path(), then).all_text();
         said.contains("STATE").then_some(())
     });
     // A node that has joined the cluster no longer accepts `--insecure`.
     let again = alone(&talos, folder.path(), &is_it);
-    assert!(!served(&again), "{}", both(&again));
+    assert!(!served(&again), "{}", again.all_text());
 }
 
 /// Whether the server answered `talosctl version`, which always prints the client's version as
 /// well.
-fn served(output: &Output) -> bool {
-    text(&output.stdout).matches("Tag:").count() == 2
+fn served(version: &Assert) -> bool {
+    version.stdout_text().matches("Tag:").count() == 2
 }
 
 /// Replaces the Talos CA in a machine config.
@@ -142,10 +140,10 @@ fn yaml_with(config: &str, ca: &str) -> String {
 }
 
 /// Runs a block for a user who has only this talosconfig.
-fn alone(talos: &Simulator, folder: &std::path::Path, block: &str) -> Output {
+fn alone(talos: &Simulator, folder: &std::path::Path, block: &str) -> Assert {
     let mut bash = e2e::user_command("timeout", folder, "http://127.0.0.1:9");
     bash.args(["60", "bash", "-c", &script(talos, block)]);
-    bash.output().unwrap()
+    Assert::new(bash.output().unwrap())
 }
 
 /// Decrypts a saved config with only the AWS CLI and age.

@@ -15,8 +15,7 @@ use super::api_server::ApiServers;
 use super::controllers::{start_controllers, start_kubelets};
 use super::informer::{Informer, listed};
 use super::{admin, cluster};
-use crate::process::{json, ours, ours_within, printed, wait_within};
-use crate::support::ok;
+use crate::process::{json, printed, wait_for};
 
 /// Four workloads with a pod on every node, and a `CronJob`.
 const OBJECTS: &str = include_str!("quiet.yaml");
@@ -26,9 +25,6 @@ const LOST: [usize; 3] = [1, 2, 3];
 const LIVING: [usize; 2] = [0, 4];
 /// Discovery has forgotten nodes that are off for longer.
 const HALF_AN_HOUR: Duration = Duration::from_secs(31 * 60);
-/// Time for a restore, or for all pods to start, on a busy machine. Without the changes of the restore,
-/// pods of lost nodes are replaced after six minutes, or never.
-const LIMIT: Duration = Duration::from_secs(180);
 
 /// A Kubernetes cluster without its controllers.
 struct Cluster {
@@ -85,13 +81,14 @@ impl Cluster {
         Some(running)
     }
 
-    /// Waits until exactly these pods run on these machines.
+    /// Waits until exactly these pods run on these machines. Without the changes of the restore, pods of
+    /// lost nodes are replaced after six minutes, which is longer than this waits, or never.
     fn await_pods(&self, machines: &[NodeInfo], expected: &[(&str, usize)]) {
         let expected = expected.iter();
         let expected: BTreeMap<String, usize> = expected
             .map(|(workload, count)| ((*workload).to_owned(), *count))
             .collect();
-        wait_within(LIMIT, &format!("pods {expected:?}"), || {
+        wait_for(&format!("pods {expected:?}"), || {
             (self.running_on(machines)? == expected).then_some(())
         });
     }
@@ -143,21 +140,23 @@ impl Cluster {
     }
 
     fn restore(&mut self) {
-        let [first, second, third] = [0, 1, 2].map(|node| self.world.talos.address(node));
-        let mut bootstrap = ours_within(&self.world, "talosctl-recover-bootstrap", LIMIT);
-        bootstrap
-            .args(["-n", &first, "db.snapshot"])
-            .args(["--lost", &format!("{second},{third}")])
-            .args(["--without-node", "cp-2,cp-3,worker-1"])
-            .args(["--sleep", "shop/report"]);
-        ok(&bootstrap.output().unwrap());
+        self.world
+            .run(
+                "talosctl-recover-bootstrap -n $NODE1 db.snapshot --lost $NODE2,$NODE3 \
+                 --without-node cp-2,cp-3,worker-1 --sleep shop/report",
+            )
+            .success();
         self.servers.restart();
     }
 
     fn wake_up(&self) {
-        let mut wake = ours(&self.world, "kubectl-etcdbackup");
-        wake.args(["wake", "--apply", "--kubeconfig"]);
-        ok(&wake.arg(self.servers.kubeconfig()).output().unwrap());
+        let kubeconfig = self.servers.kubeconfig();
+        self.world
+            .run(&format!(
+                "kubectl-etcdbackup wake --apply --kubeconfig {}",
+                kubeconfig.display()
+            ))
+            .success();
     }
 }
 
@@ -169,9 +168,7 @@ fn pods_run_on_other_machines_within_seconds_and_chosen_controllers_sleep() {
     let lost_kubelets = start_kubelets(&cluster.world, &cluster.servers, &lost);
     let _living_kubelets = start_kubelets(&cluster.world, &cluster.servers, &living);
     // Pods are only spread over nodes that exist.
-    wait_within(LIMIT, "five nodes", || {
-        (cluster.nodes().len() == 5).then_some(())
-    });
+    wait_for("five nodes", || (cluster.nodes().len() == 5).then_some(()));
     cluster.apply_objects();
     let everywhere = [&lost[..], &living].concat();
     let before = [("agent", 5), ("db", 5), ("edns", 5), ("web", 5)];
@@ -182,9 +179,10 @@ fn pods_run_on_other_machines_within_seconds_and_chosen_controllers_sleep() {
     let [sleeping, awake] = ["edns", "web"].map(|workload| cluster.token(workload, &living[0]));
     assert!(cluster.servers.accepts(&sleeping) && cluster.servers.accepts(&awake));
 
-    ok(&cluster
+    cluster
         .world
-        .ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
+        .run("talosctl-snapshot-take -o db.snapshot")
+        .success();
     let ghost = ["configmap", "ghost", "-n", "default", "--from-literal=a=b"];
     printed(&mut cluster.kubectl(&[&["create"], &ghost[..]].concat()));
     drop((controllers, lost_kubelets));

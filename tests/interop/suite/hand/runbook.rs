@@ -1,11 +1,10 @@
 //! Runs docs/recovery/by-hand.md, from a dead cluster to running workloads.
 
 use e2e::documents::blocks;
-use e2e::{BUCKET, World};
 
 use super::api_server::ApiServers;
 use super::*;
-use crate::process::{back_up, ours};
+use crate::worlds::back_up;
 
 /// Creates a cluster that lost its quorum: two nodes are empty, and etcd on the third waits for
 /// them.
@@ -162,11 +161,11 @@ fn bootstrapped(book: &mut Runbook) {
     };
     tells(&book.world, bootstrap, &["recovering from snapshot"]);
     // The command follows the log and never ends.
-    let log = format!("timeout 20 {log}");
-    says(&book.world, &log, &["recovering etcd from snapshot"]);
+    let log = format!("timeout 3 {log}");
+    comes_to_tell(&book.world, &log, &["recovering etcd from snapshot"]);
     comes_to_tell(&book.world, service, &["STATE    Running", "HEALTH   OK"]);
     wait_for("three members that vote", || {
-        let said = both(&typed(&book.world, members));
+        let said = typed(&book.world, members).all_text();
         (said.matches("false").count() == 3).then_some(())
     });
 }
@@ -206,16 +205,17 @@ fn kubernetes(book: &mut Runbook) {
     );
     tells(&book.world, &write, &["created", "deleted"]);
     // Our own program works with real API servers as well.
-    let own = ours(&book.world, "talosctl-recover-check")
-        .args(["recovered", "-o", "json"])
-        .output()
-        .unwrap();
-    let report: serde_json::Value = serde_json::from_slice(&own.stdout).unwrap();
-    assert_eq!(own.status.code(), Some(1), "{report:#}");
+    let report = book
+        .world
+        .run("talosctl-recover-check recovered -o json")
+        .code(1)
+        .json();
     let findings = report["findings"].as_array().unwrap();
-    let ready = findings.iter().filter(|one| {
-        let what = one["what"].as_str().unwrap();
-        one["check"] == "api" && one["severity"] == "ok" && what == "the API server is ready"
+    let ready = findings.iter().filter(|finding| {
+        let what = finding["what"].as_str().unwrap();
+        finding["check"] == "api"
+            && finding["severity"] == "ok"
+            && what == "the API server is ready"
     });
     assert_eq!(ready.count(), 3, "{report:#}");
 }

@@ -1,15 +1,15 @@
 //! `kubectl etcdbackup restore` with a real API server. Deleted objects of every kind must be
 //! restored unchanged.
 
-use std::process::{Command, Output};
+use std::process::Command;
 
-use e2e::{World, repository, text};
+use e2e::prelude::*;
 use serde_json::{Value as Json, json};
 
 use super::api_server::ApiServers;
 use super::{admin, cluster};
-use crate::process::{json, ours, printed, wait_for};
-use crate::support::{ok, refused};
+use crate::process::{json, printed, wait_for};
+use crate::worlds::copy_machine_config;
 
 /// 34 objects of different kinds, most of them in namespace `shop`.
 const OBJECTS: &str = include_str!("undelete.yaml");
@@ -36,6 +36,7 @@ struct Shop {
 impl Shop {
     fn open() -> Self {
         let world = admin(cluster().control_planes(1).workers(0));
+        copy_machine_config(&world, "controlplane-documents.yaml");
         let servers = ApiServers::over(&world);
         let shop = Self { world, servers };
         for (name, objects) in [
@@ -97,17 +98,12 @@ impl Shop {
         });
     }
 
-    fn restore(&self, arguments: &[&str]) -> Output {
-        let keys = repository().join("tests/fixtures/controlplane-documents.yaml");
-        ours(&self.world, "kubectl-etcdbackup")
-            .arg("restore")
-            .args(arguments)
-            .arg("--machine-config")
-            .arg(keys)
-            .arg("--kubeconfig")
-            .arg(self.servers.kubeconfig())
-            .output()
-            .unwrap()
+    fn restore(&self, flags: &str) -> Assert {
+        let kubeconfig = self.servers.kubeconfig();
+        self.world.run(&format!(
+            "kubectl-etcdbackup restore {flags} --machine-config controlplane.yaml --kubeconfig {}",
+            kubeconfig.display()
+        ))
     }
 }
 
@@ -147,15 +143,12 @@ fn objects_of_every_kind_come_back_as_they_were() {
     let (before, widget, untouched) = (shop.objects("shop"), shop.objects("widget"), neighbor());
     assert_eq!(before.len(), 34);
     shop.delete_everything();
-    let plan = shop.restore(&["-n", "shop"]);
-    ok(&plan);
-    assert!(
-        text(&plan.stdout).contains("create, with volume kept"),
-        "{}",
-        text(&plan.stdout)
-    );
-    let applied = shop.restore(&["-A", "--apply"]);
-    ok(&applied);
+
+    shop.restore("-n shop")
+        .success()
+        .stdout(contains("create, with volume kept"));
+    shop.restore("-A --apply").success();
+
     for (before, after) in before.iter().zip(shop.objects("shop")) {
         assert_eq!(*before, after);
     }
@@ -165,6 +158,7 @@ fn objects_of_every_kind_come_back_as_they_were() {
     assert_eq!(neighbor(), untouched);
     let volume = json(&mut shop.kubectl(&["get", "pv", "kept", "-o", "json"]));
     assert_eq!(volume["spec"]["claimRef"]["uid"], Json::Null);
-    let again = shop.restore(&["-A", "--apply"]);
-    refused(&again, 1, "no such object was deleted");
+
+    shop.restore("-A --apply")
+        .refused(1, "no such object was deleted");
 }

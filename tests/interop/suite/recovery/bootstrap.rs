@@ -1,20 +1,14 @@
 //! Requests of `talosctl-recover-bootstrap`, and the responses it waits for.
 
 use super::*;
-use crate::process::ours_within;
-use crate::slow_line::{PATIENCE, assert_lasts_over_a_minute, slow_line};
-use crate::support::{ok, refused};
+use crate::slow_line::{assert_lasts_over_a_minute, slow_line};
 
-const TARGET: &str = ADDRESSES[1];
+const TARGET: &str = "10.5.0.3";
+const BOOTSTRAP: &str = "talosctl-recover-bootstrap -n 10.5.0.3";
 /// Size of each message of an upload.
 const MESSAGE: usize = 64 * 1024;
 /// Size of the text that a program uploads first, to notice others who restore etcd.
 const CLAIM: usize = 57;
-
-fn bootstrap(stubs: &Stubs, more: &[&str]) -> Output {
-    let arguments = [&["-n", TARGET], more].concat();
-    run(stubs, "talosctl-recover-bootstrap", &arguments)
-}
 
 /// Checks that exactly these bytes were uploaded once, to the target node, after a claim.
 fn assert_uploaded(stubs: &Stubs, bytes: &[u8]) {
@@ -55,17 +49,19 @@ fn request(skip: bool) -> Value {
 #[test]
 fn a_restore_uploads_bootstraps_and_waits_until_all_members_vote() {
     let stubs = waiting(json!({}));
-    let planned = bootstrap(&stubs, &[FILE, "--keep-revision", "--dry-run"]);
-    ok(&planned);
-    assert!(
-        text(&planned.stdout).contains("would upload 6.8 MiB"),
-        "{}",
-        said(&planned)
-    );
+    let world = &stubs.world;
+
+    world
+        .run(&format!(
+            "{BOOTSTRAP} db.snapshot --keep-revision --dry-run"
+        ))
+        .success()
+        .stdout(contains("would upload 6.8 MiB"));
     assert_eq!(changes(&stubs), []);
 
-    let done = bootstrap(&stubs, &[FILE, "--keep-revision"]);
-    ok(&done);
+    let done = world
+        .run(&format!("{BOOTSTRAP} db.snapshot --keep-revision"))
+        .success();
     assert_uploaded(&stubs, &fixture("after"));
     assert_eq!(asked_for(&stubs), [request(false)]);
     let restarts = stubs.calls_of("ServiceRestart");
@@ -92,13 +88,14 @@ fn a_restore_uploads_bootstraps_and_waits_until_all_members_vote() {
     assert_said(&done, &lines);
     let back =
         "etcd is back. Voting members: stub-0 (10.5.0.2), stub-1 (10.5.0.3), stub-2 (fd00::4)\n";
-    assert!(text(&done.stdout).contains(back), "{}", said(&done));
+    done.stdout(contains(back));
 
     // The member ID shows that the node was already restored, so nothing is sent again.
     let before = changes(&stubs);
-    let again = bootstrap(&stubs, &[FILE]);
-    ok(&again);
-    assert_said(&again, &["was restored before"]);
+    world
+        .run(&format!("{BOOTSTRAP} db.snapshot"))
+        .success()
+        .stderr(contains("was restored before"));
     assert_eq!(changes(&stubs), before);
 }
 
@@ -108,16 +105,12 @@ fn a_restore_uploads_bootstraps_and_waits_until_all_members_vote() {
 fn an_upload_over_a_slow_line_arrives() {
     let stubs = waiting(json!({}));
     let line = slow_line(&stubs.endpoint);
+
     assert_lasts_over_a_minute(
-        ours_within(&stubs.world, "talosctl-recover-bootstrap", PATIENCE).args([
-            "-e",
-            &line,
-            "-n",
-            TARGET,
-            FILE,
-            "--keep-revision",
-        ]),
+        &stubs.world,
+        &format!("{BOOTSTRAP} -e {line} db.snapshot --keep-revision"),
     );
+
     assert_uploaded(&stubs, &fixture("after"));
 }
 
@@ -126,10 +119,15 @@ fn a_raw_copy_of_a_database_is_bootstrapped_without_the_hash() {
     let stubs = waiting(json!({}));
     let raw = database(stubs.world.folder.path());
     let bytes = fs::read(&raw).unwrap();
-    let raw = raw.to_str().unwrap();
-    refused(&bootstrap(&stubs, &[raw]), 65, "--raw");
+    let restore = format!("{BOOTSTRAP} {}", raw.display());
+
+    stubs.world.run(&restore).refused(65, "--raw");
     assert_eq!(changes(&stubs), []);
-    ok(&bootstrap(&stubs, &[raw, "--raw", "--keep-revision"]));
+
+    stubs
+        .world
+        .run(&format!("{restore} --raw --keep-revision"))
+        .success();
     assert_uploaded(&stubs, &bytes);
     assert_eq!(asked_for(&stubs), [request(true)]);
 }
@@ -138,8 +136,10 @@ fn a_raw_copy_of_a_database_is_bootstrapped_without_the_hash() {
 fn a_premature_bootstrap_is_retried_and_a_late_one_is_not() {
     let early = json!({"code": "FAILED_PRECONDITION", "message": "bootstrap is not available yet"});
     let stubs = waiting(json!({"refusals": [early]}));
-    let done = bootstrap(&stubs, &[FILE, "--keep-revision"]);
-    ok(&done);
+    let done = stubs
+        .world
+        .run(&format!("{BOOTSTRAP} db.snapshot --keep-revision"))
+        .success();
     assert_said(
         &done,
         &[
@@ -152,8 +152,10 @@ fn a_premature_bootstrap_is_retried_and_a_late_one_is_not() {
 
     let late = json!({"code": "ALREADY_EXISTS", "message": "etcd data directory is not empty"});
     let stubs = waiting(json!({"refusals": [late]}));
-    let word = "AlreadyExists: etcd data directory is not empty";
-    refused(&bootstrap(&stubs, &[FILE]), 1, word);
+    stubs
+        .world
+        .run(&format!("{BOOTSTRAP} db.snapshot"))
+        .refused(1, "AlreadyExists: etcd data directory is not empty");
     assert_eq!(asked_for(&stubs), [request(false)]);
 }
 
@@ -168,16 +170,22 @@ fn a_failed_restore_is_detected_by_the_service_and_its_directory() {
         ),
     ] {
         let stubs = waiting(json!({"restoreFails": text, "restoreDirty": dirty}));
-        let failed = bootstrap(&stubs, &[FILE]);
-        refused(&failed, 1, word);
         let reason = format!("could not restore etcd: Failed to run pre stage: {text}");
-        assert_said(&failed, &[&reason]);
+
+        stubs
+            .world
+            .run(&format!("{BOOTSTRAP} db.snapshot"))
+            .refused(1, word)
+            .stderr(contains(reason));
+
         // The uploaded snapshot is still on the node, and the next run finds it.
-        let again = bootstrap(&stubs, &[FILE, "--dry-run"]);
+        let again = stubs
+            .world
+            .run(&format!("{BOOTSTRAP} db.snapshot --dry-run"));
         if dirty {
-            refused(&again, 1, "talosctl-recover-guide");
+            again.refused(1, "talosctl-recover-guide");
         } else {
-            ok(&again);
+            again.success();
         }
         assert_eq!(asked_for(&stubs), [request(false)]);
     }

@@ -1,21 +1,12 @@
 //! Requests of `talosctl-recover-check`, and how it decodes the responses.
 
 use std::collections::BTreeSet;
+use std::time::Instant;
 
 use super::*;
 use crate::stubs::MACHINE;
-use crate::support::code;
 
 const STATE: &str = "cosi.resource.State";
-
-/// Runs a check and returns its exit code and report.
-fn check(stubs: &Stubs, arguments: &[&str]) -> (i32, Value) {
-    let arguments = [arguments, &["-o", "json"]].concat();
-    let output = run(stubs, "talosctl-recover-check", &arguments);
-    let report = serde_json::from_slice(&output.stdout);
-    let report = report.unwrap_or_else(|error| panic!("{error}: {}", said(&output)));
-    (code(&output), report)
-}
 
 fn verdict(report: &Value) -> &str {
     report["judgement"]["verdict"].as_str().unwrap()
@@ -33,12 +24,23 @@ fn some(of: &Value, names: &[&str]) -> Value {
 
 #[test]
 fn resources_of_a_waiting_node_are_decoded_correctly() {
+    let started = Instant::now();
     let stubs = waiting(json!({}));
+
     // Only a member list shows whether another node could still have the data.
-    let (exit, report) = check(&stubs, &["unrecoverable"]);
-    assert_eq!((exit, verdict(&report)), (69, "unknown"));
-    let (exit, report) = check(&stubs, &["unrecoverable", FILE]);
-    assert_eq!((exit, verdict(&report)), (0, "awaiting-bootstrap"));
+    let report = stubs
+        .world
+        .run("talosctl-recover-check unrecoverable -o json")
+        .code(69)
+        .json();
+    assert_eq!(verdict(&report), "unknown");
+
+    let report = stubs
+        .world
+        .run("talosctl-recover-check unrecoverable db.snapshot -o json")
+        .success()
+        .json();
+    assert_eq!(verdict(&report), "awaiting-bootstrap");
     let nodes = report["survey"]["nodes"].as_array().unwrap();
     assert_eq!(
         nodes.len(),
@@ -100,7 +102,8 @@ fn resources_of_a_waiting_node_are_decoded_correctly() {
     assert_eq!(some(node, &names), expected);
     assert_eq!(node["reached"]["version"], "v1.13.9");
     let uptime = node["clock"]["uptimeSeconds"].as_u64().unwrap();
-    assert!((600..660).contains(&uptime), "{uptime}");
+    let at_most = 601 + started.elapsed().as_secs();
+    assert!((600..=at_most).contains(&uptime), "{uptime}");
     // etcd is not running, so the program does not wait until its calls time out.
     for call in ["status", "members", "alarms"] {
         assert_eq!(node[call]["unknown"]["why"], "not-asked", "{call}");
@@ -113,8 +116,13 @@ fn resources_of_a_waiting_node_are_decoded_correctly() {
     let events = etcd["events"].as_array().unwrap().iter();
     let states: Vec<&Value> = events.map(|event| &event["state"]).collect();
     assert_eq!(states, ["Starting", "Waiting", "Preparing"]);
-    let (exit, report) = check(&stubs, &["preparing"]);
-    assert_eq!((exit, &report["holds"]), (0, &json!(true)), "{report}");
+
+    let report = stubs
+        .world
+        .run("talosctl-recover-check preparing -o json")
+        .success()
+        .json();
+    assert_eq!(report["holds"], true, "{report}");
 }
 
 /// The different requests of a method.
@@ -135,9 +143,16 @@ fn set(messages: &[Value]) -> BTreeSet<String> {
 fn every_requested_resource_exists_in_talos() {
     let stubs = waiting(json!({}));
     // This check needs the machine config to test the encryption keys.
-    let (_, report) = check(&stubs, &["snapshot", FILE]);
+    let report = stubs
+        .world
+        .run("talosctl-recover-check snapshot db.snapshot -o json")
+        .json();
+
     let findings = report["findings"].as_array().unwrap();
-    let keys = findings.iter().find(|one| one["check"] == "keys").unwrap();
+    let keys = findings
+        .iter()
+        .find(|finding| finding["check"] == "keys")
+        .unwrap();
     assert_eq!(keys["severity"], "ok", "{keys}");
     let get = |(namespace, kind, id): (&str, &str, &str)| json!({"namespace": namespace, "type": kind, "id": id, "options": null});
     let resources = [
@@ -167,9 +182,11 @@ fn every_requested_resource_exists_in_talos() {
         })
     };
     let roots = [
-        ("/var", 2),
+        ("/var", 1),
+        ("/var/lib", 1),
         ("/var/lib/etcd", 4),
         ("/var/lib/etcd.snapshot", 1),
+        ("/var/lib/kubelet", 1),
     ];
     assert_eq!(asked(&stubs, MACHINE, "List"), set(&roots.map(walk)));
     let read = |path: &str| json!({"path": path});
@@ -192,8 +209,14 @@ fn every_requested_resource_exists_in_talos() {
 #[test]
 fn a_working_cluster_is_reported_as_healthy() {
     let stubs = stubs(["running"; 3], [const { Value::Null }; 3]);
-    let (exit, report) = check(&stubs, &["unrecoverable"]);
-    assert_eq!((exit, verdict(&report)), (1, "healthy"), "{report}");
+
+    let report = stubs
+        .world
+        .run("talosctl-recover-check unrecoverable -o json")
+        .code(1)
+        .json();
+
+    assert_eq!(verdict(&report), "healthy", "{report}");
     for (index, node) in report["survey"]["nodes"]
         .as_array()
         .unwrap()
@@ -226,8 +249,14 @@ fn databases_of_stopped_members_are_read_completely() {
     let own = json!({"database": file});
     let of_leader = json!({"database": folder.path().join("sent")});
     let stubs = stubs(["stopped"; 3], [own.clone(), of_leader, own]);
-    let (exit, report) = check(&stubs, &["unrecoverable"]);
-    assert_eq!((exit, verdict(&report)), (1, "blocked"), "{report}");
+
+    let report = stubs
+        .world
+        .run("talosctl-recover-check unrecoverable -o json")
+        .code(1)
+        .json();
+
+    assert_eq!(verdict(&report), "blocked", "{report}");
     let nodes = &report["survey"]["nodes"];
     for (node, bytes) in [(&nodes[1], sent), (&nodes[2], &bytes)] {
         let proof = &node["database"];
@@ -236,7 +265,9 @@ fn databases_of_stopped_members_are_read_completely() {
     }
     let node = &nodes[2];
     let entries = node["storage"]["data"]["entries"].as_array().unwrap();
-    let file = entries.iter().find(|one| one["path"] == "member/snap/db");
+    let file = entries
+        .iter()
+        .find(|entry| entry["path"] == "member/snap/db");
     assert_eq!(file.unwrap()["bytes"], bytes.len());
     let mut reads = stubs.calls_of("Read");
     reads.retain(|call| call["request"]["path"] == "/var/lib/etcd/member/snap/db");

@@ -1,18 +1,14 @@
 //! Requests of `talosctl-recover-wipe`, and how it follows the events of a reset.
 
 use super::*;
-use crate::support::{ok, refused};
+
+const WIPE: &str =
+    "talosctl-recover-wipe -n fd00::4 --lose-database fd00::4 --restore-from db.snapshot";
 
 /// etcd on the third node is stopped and has data. The others wait for a bootstrap.
 fn stopped(more: Value) -> Stubs {
     let node = [Value::Null, Value::Null, more];
     stubs(["waiting", "waiting", "stopped"], node)
-}
-
-fn wipe(stubs: &Stubs, more: &[&str]) -> Output {
-    let node = ["-n", ADDRESSES[2], "--lose-database", ADDRESSES[2]];
-    let arguments = [&node[..], &["--restore-from", FILE], more].concat();
-    run(stubs, "talosctl-recover-wipe", &arguments)
 }
 
 /// Node and content of the only Reset request.
@@ -34,27 +30,29 @@ fn expected(label: &str) -> (Value, Value) {
 #[test]
 fn the_partition_with_etcd_is_wiped_and_progress_is_shown() {
     let stubs = stopped(json!({"localData": {"/var/openebs": 123_456}}));
-    refused(
-        &wipe(&stubs, &["--confirm", "stubs"]),
-        1,
-        "/var/openebs (120.6 KiB)",
-    );
-    let local = "--lose-local-data";
-    let planned = wipe(&stubs, &[local, "--dry-run"]);
-    ok(&planned);
+    let world = &stubs.world;
     let plan =
         "stub-2 (fd00::4): wipe EPHEMERAL, then reboot\n  also deletes /var/openebs (120.6 KiB)\n";
-    assert!(text(&planned.stdout).contains(plan), "{}", said(&planned));
-    refused(&wipe(&stubs, &[local]), 2, "--confirm stubs");
-    refused(
-        &wipe(&stubs, &[local, "--confirm", "prod"]),
-        2,
-        "this cluster is named `stubs`",
-    );
+
+    world
+        .run(&format!("{WIPE} --confirm stubs"))
+        .refused(1, "/var/openebs (120.6 KiB)");
+    world
+        .run(&format!("{WIPE} --lose-local-data --dry-run"))
+        .success()
+        .stdout(contains(plan));
+    world
+        .run(&format!("{WIPE} --lose-local-data"))
+        .refused(2, "--confirm stubs");
+    world
+        .run(&format!("{WIPE} --lose-local-data --confirm prod"))
+        .refused(2, "this cluster is named `stubs`");
     assert_eq!(changes(&stubs), []);
 
-    let done = wipe(&stubs, &[local, "--confirm", "stubs"]);
-    ok(&done);
+    let done = world
+        .run(&format!("{WIPE} --lose-local-data --confirm stubs"))
+        .success()
+        .stdout(ends_with("next: talosctl-recover-check preparing\n"));
     assert_eq!(reset(&stubs), expected("EPHEMERAL"));
     let events = stubs.calls_of("Events");
     assert_eq!(events.len(), 1, "{events:?}");
@@ -75,16 +73,12 @@ fn the_partition_with_etcd_is_wiped_and_progress_is_shown() {
         "is back and empty",
     ];
     assert_said(&done, &lines);
-    let next = "next: talosctl-recover-check preparing\n";
-    assert!(text(&done.stdout).ends_with(next), "{}", said(&done));
+
     // The node is empty now, so a second run does nothing.
-    let again = wipe(&stubs, &["--confirm", "stubs"]);
-    ok(&again);
-    assert!(
-        text(&again.stdout).contains("nothing to do"),
-        "{}",
-        said(&again)
-    );
+    world
+        .run(&format!("{WIPE} --confirm stubs"))
+        .success()
+        .stdout(contains("nothing to do"));
     assert_eq!(
         changes(&stubs),
         [("Reset".to_owned(), ADDRESSES[2].to_owned())]
@@ -96,7 +90,12 @@ fn only_a_separate_etcd_partition_is_wiped() {
     let own =
         json!({"version": "v1.14.0", "etcdPartition": true, "localData": {"/var/openebs": 8192}});
     let stubs = stopped(own);
-    ok(&wipe(&stubs, &["--confirm", "stubs"]));
+
+    stubs
+        .world
+        .run(&format!("{WIPE} --confirm stubs"))
+        .success();
+
     assert_eq!(reset(&stubs), expected("ETCD"));
 }
 
@@ -111,7 +110,12 @@ fn a_failed_reset_is_reported_with_the_error_from_talos() {
         ),
     ] {
         let stubs = stopped(json!({"resetFails": code}));
-        refused(&wipe(&stubs, &["--confirm", "stubs"]), exit, word);
+
+        stubs
+            .world
+            .run(&format!("{WIPE} --confirm stubs"))
+            .refused(exit, word);
+
         assert_eq!(reset(&stubs), expected("EPHEMERAL"));
     }
 }
