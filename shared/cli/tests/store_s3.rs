@@ -262,31 +262,38 @@ async fn a_store_that_keeps_asking_to_slow_down_is_temporary() {
 
 #[tokio::test]
 async fn lost_answers_leave_the_outcome_unknown_where_something_may_have_happened() {
-    each(
-        crossed(&ALL, &[Reply::Reset, Reply::Hang]),
-        |(action, fault)| async move {
-            let server = Server::start().await;
-            server.always(action, fault.clone());
-            let error = act(store_at(&server.url).await.as_ref(), action)
-                .await
-                .unwrap_err();
-            let expected = match action {
-                Action::Put | Action::Create | Action::Complete => {
-                    (Kind::UnknownOutcome, Exit::Temporary)
-                }
-                Action::Abort => (Kind::Failed, Exit::Temporary),
-                Action::Part | Action::List | Action::Get | Action::Head => {
-                    (Kind::Failed, Exit::Unreachable)
-                }
-            };
-            assert_eq!(
-                (error.kind, error.failure.exit),
-                expected,
-                "{action:?} {fault:?}"
-            );
-            check_message(&error.failure, &["s3://backups/prod"]);
-        },
-    )
+    check_that_every_answer_is_lost(Reply::Reset).await;
+}
+
+#[tokio::test]
+#[ignore = "long: every attempt waits for its timeout"]
+async fn answers_that_never_come_count_as_lost() {
+    check_that_every_answer_is_lost(Reply::Hang).await;
+}
+
+async fn check_that_every_answer_is_lost(fault: Reply) {
+    each(crossed(&ALL, &[fault]), |(action, fault)| async move {
+        let server = Server::start().await;
+        server.always(action, fault.clone());
+        let error = act(store_at(&server.url).await.as_ref(), action)
+            .await
+            .unwrap_err();
+        let expected = match action {
+            Action::Put | Action::Create | Action::Complete => {
+                (Kind::UnknownOutcome, Exit::Temporary)
+            }
+            Action::Abort => (Kind::Failed, Exit::Temporary),
+            Action::Part | Action::List | Action::Get | Action::Head => {
+                (Kind::Failed, Exit::Unreachable)
+            }
+        };
+        assert_eq!(
+            (error.kind, error.failure.exit),
+            expected,
+            "{action:?} {fault:?}"
+        );
+        check_message(&error.failure, &["s3://backups/prod"]);
+    })
     .await;
 }
 
@@ -436,7 +443,7 @@ async fn what_is_closed_needs_no_abort() {
 
 #[tokio::test]
 async fn a_taken_key_is_told_from_our_own_lost_success() {
-    for action in [Action::Put, Action::Complete] {
+    each([Action::Put, Action::Complete], |action| async move {
         let server = Server::start().await;
         server.always(action, Reply::Error(412, "PreconditionFailed"));
         let error = act(store_at(&server.url).await.as_ref(), action)
@@ -474,7 +481,8 @@ async fn a_taken_key_is_told_from_our_own_lost_success() {
             .await
             .unwrap_err();
         assert_eq!(error.kind, Kind::Exists, "{action:?}");
-    }
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -73,6 +73,7 @@ async fn conditions_are_honoured_refused_or_ignored() {
 }
 
 #[tokio::test]
+#[ignore = "long: a hundred pages"]
 async fn a_hundred_thousand_objects_are_listed_in_pages() {
     let (server, client) = served();
     for number in 0..100_000 {

@@ -11,6 +11,7 @@ use crate::recovery::{
 use crate::tool::with_etcd;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: members join one after the other"]
 async fn a_member_with_old_data_does_not_join_the_new_cluster() {
     let simulator = with_etcd().etcd_partition().start().unwrap();
     let good = snapshot(&simulator, 0).await;

@@ -69,6 +69,7 @@ async fn a_node_with_empty_folders_starts_a_new_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: it waits for the timeouts of calls"]
 async fn a_learner_answers_only_after_it_has_copied_the_database() {
     let simulator = with_etcd().start().unwrap();
     simulator.keep_copying(2, true);

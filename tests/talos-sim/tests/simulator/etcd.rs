@@ -98,6 +98,7 @@ fn hash_restored(version: &str, snapshot: &[u8]) -> (u32, i64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "like etcd_3_5_serves_and_its_snapshot_restores_to_the_same_hash"]
 async fn etcd_3_4_serves_and_its_snapshot_restores_to_the_same_hash() {
     let (simulator, snapshot) = serves("etcd-3.4").await;
     assert_eq!(

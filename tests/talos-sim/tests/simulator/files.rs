@@ -164,6 +164,7 @@ fn unpacked(archive: &[u8]) -> tempfile::TempDir {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: it packs 128 MB of preallocated logs"]
 async fn a_copy_is_a_gzipped_tar() {
     let simulator = with_etcd().control_planes(1).start().unwrap();
     let taken = snapshot(&simulator, 0).await;

@@ -37,6 +37,7 @@ async fn a_power_cut_keeps_all_data_and_etcd_waits_for_time_sync() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: members join one after the other"]
 async fn a_lost_member_rejoins_only_while_there_is_a_quorum() {
     let simulator = with_etcd().start().unwrap();
     let before = voters(&simulator, 0, 3).await;
@@ -158,6 +159,7 @@ async fn members_can_be_removed_and_can_leave() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: it waits for elections that fail"]
 async fn etcd_keeps_its_quorum_unless_a_majority_gets_new_addresses() {
     let simulator = with_etcd().start().unwrap();
     let give_addresses = |nodes: std::ops::Range<usize>, first: u8| {

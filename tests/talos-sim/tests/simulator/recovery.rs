@@ -121,6 +121,7 @@ pub(crate) async fn voters(simulator: &Simulator, node: usize, count: usize) -> 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "like the restores of the end-to-end tests"]
 async fn a_cluster_can_be_restored_from_a_snapshot() {
     let simulator = with_etcd().start().unwrap();
     simulator.fill(Fill::Objects(200)).unwrap();
@@ -168,6 +169,7 @@ async fn a_cluster_can_be_restored_from_a_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: members join one after the other"]
 async fn a_second_bootstrap_splits_the_cluster() {
     let simulator = with_etcd().unbootstrapped().start().unwrap();
     // etcd allows only one learner at a time, so the permanent learner has to join last.

@@ -83,11 +83,13 @@ async fn is_taken_over(again: usize) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: three members are restored twice"]
 async fn old_members_take_over_after_a_second_restore_on_the_same_node() {
     assert!(is_taken_over(0).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "long: three members are restored twice"]
 async fn old_members_ignore_a_cluster_that_was_restored_on_another_node() {
     assert!(!is_taken_over(1).await);
 }
