@@ -50,7 +50,7 @@ interop: build
 	tests/tools/fetch etcd-3.5 age kubectl aws shellcheck actionlint crane kube-apiserver kubeseal minio \
 	  promtool talosctl yq
 	tests/interop/build
-	cargo test --locked --workspace --features interop/go --no-fail-fast --test interop -- --test-threads 3
+	cargo test --locked --workspace --features interop/go --no-fail-fast --test interop -- --test-threads 5
 
 # Tests `cargo install` from docs/install-programs.md with a simulated GitHub. `.ci/run` leaves it out, because it
 # builds three programs from scratch.
