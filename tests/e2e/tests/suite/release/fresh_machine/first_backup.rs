@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use e2e::dist::Dist;
 use e2e::documents::fenced;
-use e2e::{World, text, tool};
+use e2e::prelude::*;
+use e2e::tool;
 
 use super::downloads::{Files, serve};
 use super::machine::installed;
@@ -53,16 +54,18 @@ fn five_commands_lead_from_an_archive_to_a_verified_backup() {
             .replace(RELEASE, &format!("http://{server}"))
             .replace("linux-amd64", &dist.platform)
             .replace("age1…", &public_key);
-        let mut shell = world.command("bash");
-        let shell = shell.env("PATH", world.path("bin")).args(["-c", &command]);
-        let output = shell.output().unwrap();
-        let stderr = text(&output.stderr);
-        assert!(output.status.success(), "{command}\n{stderr}");
+        let stderr = world
+            .script(&command)
+            .env("PATH", world.path("bin"))
+            .assert()
+            .success()
+            .stderr_text();
         if let Some((_, key)) = stderr.split_once("public key: ") {
             key.trim().clone_into(&mut public_key);
         }
     }
-    let backups = world.s3.keys(e2e::BUCKET, "prod");
+
+    let backups = world.s3.keys(BUCKET, "prod");
     assert!(
         backups.iter().any(|key| key.ends_with(".snap.zst.age")),
         "{backups:?}"
