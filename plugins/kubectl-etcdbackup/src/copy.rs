@@ -14,7 +14,6 @@ use etcdbackup::signature::{CheckedBackup, SignedDocument, Signer};
 use etcdbackup::transfer::{
     self, BackupSelection, CopyOptions, CopyOutcome, CopyResult, CopyVerifiedBy, Reencryption,
 };
-use etcdbackup::verify::{VerifyVerdict, read_record};
 use etcdbackup_cli::table::table;
 use etcdbackup_cli::{
     Context, KubernetesFlags, ListFormat, LockFlags, StoredFlags, Trust, env, format, parse_since,
@@ -222,20 +221,22 @@ impl Signing {
             }
             context.ui.warn(&format!("{url}: {late}"));
         }
-        let signed = backup.signed_manifest().map(|manifest| &manifest.stored);
-        let record = read_record(from, (key, Some(entry.size)), signed, cas);
-        let record = cancel.unless_stopped(record).await??;
-        if record.is_some_and(|record| record.verdict == VerifyVerdict::Failed) {
-            let what = format!("{url}: not signed again: it failed its last verification");
-            let hint = "see why with `kubectl etcdbackup verify`; a copy without `-r` and `-R` keeps it as it is";
-            return Err(Failure::new(Exit::Data, what).hint(hint));
-        }
-        match backup.signed_manifest() {
+        let refusal = copying.refuse_failed(entry);
+        cancel.unless_stopped(refusal).await??;
+
+        let copied = match backup.signed_manifest() {
             Some(manifest) if manifest.is_for(&to.recipients.fingerprints) => {
-                transfer::copy_and_sign(copying, entry, &backup, signer, cancel).await
+                transfer::copy_and_sign(copying, entry, &backup, signer, cancel.clone()).await
             }
-            _ => transfer::reencrypt(copying, to, (name, entry), &backup, cancel).await,
+            _ => transfer::reencrypt(copying, to, (name, entry), &backup, cancel.clone()).await,
+        };
+        if let Err(failure) = &copied
+            && failure.cause.may_hide_damage()
+        {
+            let comparing = async { backup.open(from).await?.read_to_end().await };
+            cancel.unless_stopped(comparing).await??;
         }
+        copied
     }
 }
 

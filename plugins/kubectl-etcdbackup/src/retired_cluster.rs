@@ -8,7 +8,7 @@ pub(crate) fn advice<'a>(
     check_only: impl Fn(&str) -> Command,
 ) -> Advice {
     Advice::new(
-        "run a backup of this cluster. If it is retired, select the others with `--cluster-name`",
+        "run a backup of this cluster. If it is retired, check each of the others with its own `--cluster-name`",
         fresh.map(check_only),
     )
 }

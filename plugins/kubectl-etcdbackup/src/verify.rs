@@ -224,11 +224,11 @@ async fn record(
         let hint = failure.hint.as_ref().map_or("", |hint| &hint.text);
         return Err(format!("{failure}; {hint}"));
     }
-    // Without a signature the result does not count, so the backup would lose its verification.
-    if signer.is_none() && found.verdict != VerifyVerdict::Failed {
-        let is_signed = verify::has_signed_record(store, key).await;
-        if is_signed.map_err(|error| error.to_string())? {
-            return Err("an unsigned result does not replace a signed one".to_owned());
+    if signer.is_none() || found.has_unknown_ca {
+        let may_store = verify::may_store_unsigned(store, key, found.verdict).await;
+        if !may_store.map_err(|error| error.to_string())? {
+            let reason = "a result without the cluster's signature does not replace a signed one";
+            return Err(reason.to_owned());
         }
     }
     let stored = verify::store_record(store, key, found, signer).await;

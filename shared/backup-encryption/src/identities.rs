@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::fmt;
 use std::io::{self, Cursor, ErrorKind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use age::armor::ArmoredReader;
 use age::cli_common::{ReadError, UiCallbacks};
@@ -63,7 +63,7 @@ impl Identities {
         for file in files {
             keys.extend(read_keys(file)?);
         }
-        // A missing passphrase ends the search, so the other keys are tried first.
+        // No passphrase is asked for if another key fits.
         keys.sort_by_key(|key| key.has_passphrase);
 
         Ok(Self {
@@ -97,9 +97,26 @@ impl Identities {
     pub(super) fn files(&self) -> &[String] {
         &self.files
     }
+}
 
-    pub(super) fn keys(&self) -> MutexGuard<'_, Vec<Key>> {
-        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+impl Identity for Identities {
+    fn unwrap_stanza(&self, stanza: &Stanza) -> Option<Result<FileKey, DecryptError>> {
+        self.unwrap_stanzas(std::slice::from_ref(stanza))
+    }
+
+    /// Tries every key. age would stop at the first error, such as a hardware key that is not plugged in.
+    fn unwrap_stanzas(&self, stanzas: &[Stanza]) -> Option<Result<FileKey, DecryptError>> {
+        let keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+
+        let mut first_error = None;
+        for key in keys.iter() {
+            match key.identity.unwrap_stanzas(stanzas) {
+                Some(Ok(file_key)) => return Some(Ok(file_key)),
+                Some(Err(error)) => first_error = first_error.or(Some(error)),
+                None => {}
+            }
+        }
+        first_error.map(Err)
     }
 }
 
@@ -112,7 +129,7 @@ impl fmt::Debug for Identities {
 }
 
 /// One private key, or a protected file of them.
-pub(super) struct Key {
+struct Key {
     identity: Box<dyn Identity + Send>,
     has_passphrase: bool,
 }
@@ -130,10 +147,6 @@ impl Key {
             identity: Box::new(identity),
             has_passphrase: true,
         }
-    }
-
-    pub(super) fn identity(&self) -> &dyn Identity {
-        self.identity.as_ref()
     }
 }
 

@@ -9,11 +9,11 @@ use std::io::{self, BufReader, Chain, Cursor, Read};
 use std::rc::Rc;
 
 use age::armor::ArmoredReader;
-use age::{DecryptError, Decryptor};
+use age::{DecryptError, Decryptor, Identity};
 use zstd::zstd_safe::zstd_sys::ZSTD_ErrorCode;
 
 use super::header::HEADER_LIMIT;
-use super::identities::{Identities, Key};
+use super::identities::Identities;
 use super::keys::plain;
 use super::read_limit::{LimitedContent, LimitedFile};
 
@@ -134,7 +134,7 @@ fn decrypt<'a>(
     };
     let decryptor = Decryptor::new_buffered(ArmoredReader::new(file)).map_err(header_error)?;
     let content = decryptor
-        .decrypt(identities.keys().iter().map(Key::identity))
+        .decrypt(std::iter::once(identities as &dyn Identity))
         .map_err(|error| key_error(error, identities))?;
     Ok(Box::new(LimitedContent { content, left }))
 }

@@ -13,6 +13,8 @@ use super::keys::{first_line, is_secret_key, plain, read_key_file};
 
 /// How age calls the missing plugin in its error.
 const POST_QUANTUM_PLUGIN: &str = "`age-plugin-pq`";
+/// Public keys have more characters than this, and words in a comment have fewer.
+const SHORTEST_KEY: usize = 50;
 
 /// The recipients cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -43,6 +45,9 @@ pub enum RecipientError {
         /// Line number, starting at 1.
         line: usize,
     },
+    /// Another recipient follows an SSH key, and age would take it for the comment of that key.
+    #[error("{0} contains more than one key")]
+    SharedLine(String),
     /// Any other error of age.
     #[error("cannot use a recipient: {0}")]
     Refused(String),
@@ -76,6 +81,9 @@ impl Recipients {
         }
         if lines.is_empty() {
             return Ok(None);
+        }
+        if let Some(line) = lines.iter().find(|line| line.has_key_in_comment()) {
+            return Err(RecipientError::SharedLine(line.place()));
         }
 
         // Keys and fingerprints come from the same lines, so a manifest lists only real recipients.
@@ -114,6 +122,33 @@ struct Line<'a> {
     /// `None` for a recipient that was specified directly.
     file: Option<&'a str>,
     number: usize,
+}
+
+impl Line<'_> {
+    fn has_key_in_comment(&self) -> bool {
+        let ssh_keys = self
+            .text
+            .split_whitespace()
+            .filter(|word| word.starts_with("AAAA") && word.len() >= SHORTEST_KEY)
+            .count();
+        // A file without a final newline leaves no space before the next key.
+        let has_age_key = self.text.match_indices("age1").any(|(start, _)| {
+            self.text[start..]
+                .bytes()
+                .take_while(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+                .count()
+                >= SHORTEST_KEY
+        });
+
+        self.text.starts_with("ssh-") && (ssh_keys > 1 || has_age_key)
+    }
+
+    fn place(&self) -> String {
+        match self.file {
+            Some(file) => format!("line {} of recipients file `{file}`", self.number),
+            None => "a recipient".to_owned(),
+        }
+    }
 }
 
 /// Splits a text, because age would take further lines for the comment of an SSH key.

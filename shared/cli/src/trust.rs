@@ -3,6 +3,7 @@
 use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use clap::Args;
 use error_text::describe;
@@ -15,9 +16,13 @@ use etcdbackup::recovery::{SnapshotAuthor, SnapshotFacts};
 use etcdbackup::shell::quote_word;
 use etcdbackup::signature::{
     Author, CheckedBackup, SignatureError, SignedDocument, Signer, StoredBody, TrustedCas,
-    save_signature, signer_of_file,
+    UNKNOWN_CA_HINT, save_signature, signer_of_file,
 };
+use etcdbackup::verify::has_failed;
 use talos_client::TalosconfigSelection;
+
+/// How long a download waits for the result of the last verification.
+const RECORD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Flags for the check of signatures.
 #[derive(Debug, Clone, Default, Args)]
@@ -141,6 +146,13 @@ impl Trust {
         // First, so that a backup that does not exist is not reported as unsigned.
         let body = open_backup(store, key, &backup, ui).await?;
         self.check(&backup.author, &store.url_of(key), is_specified, ui)?;
+
+        // The record is only needed for a warning, so it must not hold up a recovery.
+        let reading = has_failed(store, key, body.size(), &self.cas);
+        if let Ok(Ok(true)) = tokio::time::timeout(RECORD_TIMEOUT, reading).await {
+            let url = store.url_of(key);
+            ui.warn(&format!("{url}: it failed its last verification"));
+        }
         Ok((body, backup))
     }
 
@@ -216,9 +228,7 @@ impl Trust {
                 SignatureError::Missing => {
                     "if you trust this backup, specify its full URL and add `--allow-unsigned`"
                 }
-                SignatureError::NotTrusted(_) => {
-                    "use the talosconfig of the cluster that made this backup, or specify its CA with `--talos-ca`"
-                }
+                SignatureError::NotTrusted(_) => UNKNOWN_CA_HINT,
                 SignatureError::Invalid(_) => "do not use this backup, because it may be forged",
             };
             let cause = match error {

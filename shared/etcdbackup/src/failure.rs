@@ -110,6 +110,8 @@ pub enum Cause {
     UnknownCa,
     /// The identities do not belong to any recipient of the backup.
     WrongIdentity,
+    /// An identity or its plugin did not work.
+    IdentityFailed,
     /// The backup needs more space or memory than this program allows.
     OverLimit,
     /// Anything else. It says nothing about a backup.
@@ -121,8 +123,20 @@ impl Cause {
     pub fn blames_backup(self) -> bool {
         match self {
             Self::BackupDamaged | Self::BackupUntrusted | Self::RawCopy => true,
-            Self::UnknownCa | Self::WrongIdentity | Self::OverLimit | Self::Other => false,
+            Self::UnknownCa
+            | Self::WrongIdentity
+            | Self::IdentityFailed
+            | Self::OverLimit
+            | Self::Other => false,
         }
+    }
+
+    /// Whether damage can look like this. Only the SHA-256 of all stored bytes shows the difference.
+    pub fn may_hide_damage(self) -> bool {
+        matches!(
+            self,
+            Self::WrongIdentity | Self::IdentityFailed | Self::OverLimit | Self::RawCopy
+        )
     }
 }
 

@@ -28,6 +28,9 @@ pub enum Flaw {
     /// Anyone who can write to the store may have made it.
     #[error("has no valid signature")]
     Unsigned,
+    /// It is forged, or the talosconfig is the wrong one. Then its verifications cannot be checked either.
+    #[error("is signed by an unknown CA")]
+    UnknownCa,
     /// It was saved from an etcd that did not run, so its name does not show the age of its data.
     #[error("is a raw copy of the database")]
     RawCopy,
@@ -170,8 +173,12 @@ pub async fn find_newest_good<'a>(
             _ => Signing::Optional,
         };
 
-        let Some(flaw) = find_flaw(&checked, record.as_ref(), Some(listed.entry.size), signing)
-        else {
+        // Such a backup is still worth keeping and offering, but nothing shows that it is good.
+        let flaw = match checked.author {
+            Author::Unproven(SignatureError::NotTrusted(_)) => Some(Flaw::UnknownCa),
+            _ => find_flaw(&checked, record.as_ref(), Some(listed.entry.size), signing),
+        };
+        let Some(flaw) = flaw else {
             newest.backup = Some(GoodBackup {
                 listed,
                 checked,

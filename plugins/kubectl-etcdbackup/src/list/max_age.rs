@@ -1,10 +1,11 @@
 //! `list --max-age`: checks that each cluster in a destination has a recent good backup.
 
 use backup_store::Store;
+use etcdbackup::advice::Advice;
 use etcdbackup::catalogue::CatalogueEntry;
 use etcdbackup::failure::{Exit, Failure};
-use etcdbackup::freshness::{NewestGood, backups_by_cluster, find_newest_good};
-use etcdbackup::signature::{Author, TrustedCas};
+use etcdbackup::freshness::{Flaw, NewestGood, backups_by_cluster, find_newest_good};
+use etcdbackup::signature::{Author, TrustedCas, UNKNOWN_CA_HINT};
 use etcdbackup_cli::{Context, format};
 use jiff::{SignedDuration, Timestamp};
 
@@ -73,7 +74,9 @@ impl AgeCheck<'_> {
     fn warn_about_doubts(&self, store: &dyn Store, newest: &NewestGood<'_>) {
         let ui = &self.context.ui;
         if let Some(bad) = newest.flawed.first() {
-            ui.warn(&format!("{} {} and does not count", bad.url, bad.flaw));
+            let what = format!("{} {} and does not count", bad.url, bad.flaw);
+            let hint = (bad.flaw == Flaw::UnknownCa).then(|| Advice::from(UNKNOWN_CA_HINT));
+            ui.warn_with_hint(&what, hint.as_ref());
         }
         if let Some(good) = &newest.backup
             && let Author::Unproven(error) = &good.checked.author
@@ -90,7 +93,7 @@ impl AgeCheck<'_> {
 
         (self.now.duration_since(good.data_time()) > self.max_age).then(|| {
             let age = format::age(good.data_time(), self.now);
-            format!("the newest good backup is {age} old, more than `--max-age` allows")
+            format!("the data in the newest good backup is {age} old, more than `--max-age` allows")
         })
     }
 }

@@ -5,9 +5,17 @@ use etcdbackup::freshness::Flaw;
 use etcdbackup::status::{ProblemCause, Status, StatusProblem};
 use etcdbackup_cli::env;
 use etcdbackup_cli::text::{wrapped, wrapped_hint};
+use jiff::SignedDuration;
 
-/// Formats all problems, the most important kind first. `store` are the flags that reach the destinations.
-pub(super) fn render(status: &Status, store: &[String]) -> String {
+/// The flags of this run that the commands in hints repeat.
+pub(super) struct HintFlags {
+    /// Those that reach the destinations.
+    pub(super) store: Vec<String>,
+    pub(super) max_age: Option<SignedDuration>,
+}
+
+/// Formats all problems, the most important kind first.
+pub(super) fn render(status: &Status, flags: &HintFlags) -> String {
     let mut text = String::new();
     for (label, problems) in [
         ("stale: ", &status.stale),
@@ -17,7 +25,7 @@ pub(super) fn render(status: &Status, store: &[String]) -> String {
     ] {
         for problem in problems {
             text += &wrapped(label, "  ", &problem.to_string());
-            text += &hint(problem, status, store).map_or_else(String::new, |hint| {
+            text += &hint(problem, status, flags).map_or_else(String::new, |hint| {
                 wrapped_hint("  hint: ", "    ", "    ", &hint.text, &hint.commands)
             });
         }
@@ -37,7 +45,7 @@ fn unless_set(
 
 /// The next step for a stale cluster that shares its destination. `now` is not suggested, because the
 /// current context may be that of another cluster.
-fn back_up_or_leave_out(problem: &StatusProblem, status: &Status, store: &[String]) -> Advice {
+fn back_up_or_leave_out(problem: &StatusProblem, status: &Status, flags: &HintFlags) -> Advice {
     let is_stale = |cluster: &str| {
         status.stale.iter().any(|stale| {
             stale.subject == problem.subject && stale.cluster.as_deref() == Some(cluster)
@@ -49,17 +57,26 @@ fn back_up_or_leave_out(problem: &StatusProblem, status: &Status, store: &[Strin
         .filter(|found| found.destination == problem.subject)
         .filter_map(|found| found.shared_cluster())
         .filter(|cluster| !is_stale(cluster));
+    let max_age = flags.max_age.map(|age| format!("{age:#}").replace(' ', ""));
 
     crate::retired_cluster::advice(fresh, |cluster| {
         Command::new("kubectl etcdbackup status")
             .args([problem.subject.as_str(), "--cluster-name", cluster])
-            .args(store)
+            .args(max_age.iter().flat_map(|age| ["--max-age", age]))
+            .args(&flags.store)
     })
 }
 
 /// The next step.
-fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Advice> {
+fn hint(problem: &StatusProblem, status: &Status, flags: &HintFlags) -> Option<Advice> {
     let subject = problem.subject.as_str();
+    let store = &flags.store;
+    let destination = status.destinations.iter().find(|found| {
+        found.destination == subject && found.shared_cluster() == problem.cluster.as_deref()
+    });
+    let newest_flaw = destination.and_then(|found| Some(found.bad.first()?.flaw));
+    let other_clusters = destination.map_or(&[][..], |found| &found.other_clusters);
+
     let identity = unless_set(&[env::IDENTITY], ["-i", "key.txt"]);
     let recipients = unless_set(
         &[env::RECIPIENTS, env::RECIPIENTS_FILE],
@@ -98,15 +115,33 @@ fn hint(problem: &StatusProblem, status: &Status, store: &[String]) -> Option<Ad
         "run a backup now"
     };
     let (text, command) = match &problem.cause {
-        ProblemCause::NoBackup | ProblemCause::Stale { .. } if problem.cluster.is_some() => {
-            return Some(back_up_or_leave_out(problem, status, store));
+        // The warning has the next step. A backup with the wrong talosconfig would be of another cluster.
+        ProblemCause::NoBackup | ProblemCause::Stale { .. }
+            if newest_flaw == Some(Flaw::UnknownCa) =>
+        {
+            return None;
         }
-        ProblemCause::NoBackup => {
+        ProblemCause::Flawed(Flaw::UnknownCa) => {
+            return Some(
+                "use the talosconfig of the cluster that made this backup. If you already do, the backup may be forged"
+                    .into(),
+            );
+        }
+        ProblemCause::NoBackup if !other_clusters.is_empty() => {
+            let names = other_clusters.join(", ");
+            let text =
+                format!("check the cluster name: there are backups of other clusters: {names}");
+            return Some(text.into());
+        }
+        ProblemCause::NoBackup | ProblemCause::Stale { .. } if problem.cluster.is_some() => {
+            return Some(back_up_or_leave_out(problem, status, flags));
+        }
+        ProblemCause::NoBackup if newest_flaw.is_none() => {
             let text =
                 format!("check the bucket and the prefix. If they are correct, {first_step}");
             return Some(Advice::new(text, [back_up()]));
         }
-        ProblemCause::Stale { .. } => (first_step, back_up()),
+        ProblemCause::NoBackup | ProblemCause::Stale { .. } => (first_step, back_up()),
         ProblemCause::Flawed(Flaw::RawCopy) => (first_step, back_up()),
         ProblemCause::Flawed(Flaw::Failed | Flaw::WrongSize) => (
             "keep it until you know the cause, and run a new backup",

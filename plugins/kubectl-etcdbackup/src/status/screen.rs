@@ -8,11 +8,11 @@ use etcdbackup_cli::text::{line, wrapped};
 use etcdbackup_cli::ui::{Tone, Ui};
 use jiff::Timestamp;
 
-use super::{problems, verdict};
+use super::problems::{self, HintFlags};
+use super::verdict;
 
-/// Formats the problems first, then a few facts, and the verdict last. `store` are the flags that reach the
-/// destinations.
-pub(super) fn render(status: &Status, store: &[String], now: Timestamp, ui: &Ui) -> String {
+/// Formats the problems first, then a few facts, and the verdict last.
+pub(super) fn render(status: &Status, flags: &HintFlags, now: Timestamp, ui: &Ui) -> String {
     let mut facts = String::new();
     for destination in status.destinations.iter().filter(|one| one.error.is_none()) {
         facts += &backups(destination, now);
@@ -37,7 +37,7 @@ pub(super) fn render(status: &Status, store: &[String], now: Timestamp, ui: &Ui)
         _ => Tone::Odd,
     };
     let verdict = ui.state(verdict, tone) + "\n";
-    let parts = [problems::render(status, store), facts, verdict];
+    let parts = [problems::render(status, flags), facts, verdict];
     let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     parts.join("\n")
 }

@@ -81,7 +81,7 @@ pub enum PullForm {
 ///
 /// # Errors
 /// The store failed, the backup cannot be decrypted, it contains no whole snapshot, `target` cannot be
-/// written, or a signal came.
+/// written, or a signal came. If the cause may hide damage, all of `body` has been read.
 pub async fn pull(
     mut body: Box<dyn ObjectBody>,
     name: &str,
@@ -106,7 +106,15 @@ pub async fn pull(
         let fetched = send_chunks(body.as_mut(), chunks).await;
         let result = (&mut written).await;
         fetched?;
-        result.unwrap_or_else(|_| Err(worker_thread::panicked()))
+
+        let result = result.unwrap_or_else(|_| Err(worker_thread::panicked()));
+        if let Err(failure) = &result
+            && failure.cause.may_hide_damage()
+        {
+            // A signed body reports damage at its end.
+            while body.next().await?.is_some() {}
+        }
+        result
     };
     let signal = tokio::select! {
         result = work => return result,

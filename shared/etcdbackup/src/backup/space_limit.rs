@@ -25,7 +25,7 @@ impl SpaceLimit {
             let limit = format_bytes(self.max_size);
             let what = format!("{name}: the snapshot has {size}, more than the limit of {limit}");
             return Err(Failure::new(Exit::Data, what).because(Cause::OverLimit).hint(
-                "if the cluster's etcd is really that large, add `--max-size SIZE` to `talosctl-snapshot-pull` or `kubectl etcdbackup verify`",
+                "if the cluster's etcd is really that large, raise the limit with `--max-size SIZE` of `talosctl-snapshot-pull` or `kubectl etcdbackup verify`",
             ));
         }
         // If the file system does not report its free space, writing fails when it is full.

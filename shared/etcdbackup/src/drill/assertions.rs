@@ -89,9 +89,7 @@ pub(super) async fn check_all(
         judge(auth, "revision", client.revision().await, |seen| {
             compare_revision(seen, store.true_revision)
         }),
-        judge(auth, "hash-kv", client.hash_kv().await, |hash| {
-            compare(&hash, &store.hash_kv.hash)
-        }),
+        check_hash(client, store, auth).await,
         judge(auth, "health", client.reads().await, |()| {
             Ok("a linearizable read succeeds".to_owned())
         }),
@@ -117,6 +115,25 @@ pub(super) async fn check_all(
         }
     }
     Ok(assertions)
+}
+
+/// etcd hashes its newest revision, so another hash means nothing once a lease has expired.
+async fn check_hash(client: &DrillClient, store: &DatabaseSummary, auth: bool) -> Assertion {
+    let mut assertion = judge(auth, "hash-kv", client.hash_kv().await, |hash| {
+        compare(&hash, &store.hash_kv.hash)
+    });
+
+    if assertion.outcome == AssertionOutcome::Failed && assertion.culprit == Culprit::Backup {
+        match client.revision().await {
+            Ok(revision) if revision > store.true_revision => {
+                assertion.outcome = AssertionOutcome::Skipped;
+                assertion.detail = "leases expired before etcd computed the hash".to_owned();
+            }
+            Ok(_) => {}
+            Err(_) => assertion.culprit = Culprit::Etcd,
+        }
+    }
+    assertion
 }
 
 fn written((value, deleted): (Vec<u8>, i64)) -> Result<String, String> {

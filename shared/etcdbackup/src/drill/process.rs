@@ -34,7 +34,16 @@ impl DrillProcess {
         let name = program.file_name().unwrap_or_default();
         let log = folder.join(name).with_extension("log");
         let output = File::create(&log).map_err(|error| unusable_directory(&error))?;
-        let child = ending_with_us(&program)
+
+        let mut command = ending_with_us(&program);
+        // etcd and its tools take settings from such variables, which are meant for another etcd.
+        for (name, _) in std::env::vars_os() {
+            if name.as_encoded_bytes().starts_with(b"ETCD") {
+                command.env_remove(name);
+            }
+        }
+
+        let child = command
             .args(arguments)
             // gRPC would use a proxy even for a unix socket.
             .env("NO_PROXY", "*")

@@ -48,6 +48,9 @@ impl From<RecipientError> for Failure {
             RecipientError::Line { .. } => {
                 "write one public key per line, `age1…` or `ssh-ed25519 …`. For a private key file, `kubectl etcdbackup keygen -y key.txt` prints it"
             }
+            RecipientError::SharedLine(_) => {
+                "give each key its own line or its own `-r`. If you joined files, check that each one ends with a newline"
+            }
             RecipientError::Encryptor(_) => {
                 "do not mix post-quantum recipients with others; check each one with `age -r`"
             }
@@ -96,9 +99,8 @@ impl IntoFailure for OpenBackupError {
             Self::Unencrypted => Cause::BackupUntrusted,
             Self::WrongIdentity => Cause::WrongIdentity,
             Self::LongWindow => Cause::OverLimit,
-            Self::NoIdentity | Self::Protected(_) | Self::IdentityFailed(_) | Self::OutOfMemory => {
-                Cause::Other
-            }
+            Self::IdentityFailed(_) => Cause::IdentityFailed,
+            Self::NoIdentity | Self::Protected(_) | Self::OutOfMemory => Cause::Other,
         };
 
         let (exit, what, hint) = match self {

@@ -26,7 +26,7 @@ pub use sign::Signer;
 pub use stored_body::{Measured, StoredBody};
 pub use trusted_cas::TrustedCas;
 pub(crate) use verify::verify;
-pub use verify::{SignatureError, SignedBy};
+pub use verify::{SignatureError, SignedBy, UNKNOWN_CA_HINT};
 
 /// Maximum size of a signature file in bytes.
 pub const SIGNATURE_LIMIT: usize = 16 * 1024;

@@ -19,6 +19,10 @@ use crate::clock;
 /// Tolerated difference between clocks.
 const TOLERANCE: SignedDuration = SignedDuration::from_mins(5);
 
+/// The next step after [`SignatureError::NotTrusted`].
+pub const UNKNOWN_CA_HINT: &str =
+    "use the talosconfig of the cluster that made this backup, or specify its CA with `--talos-ca`";
+
 /// Why a signature is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SignatureError {

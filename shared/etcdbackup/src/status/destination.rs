@@ -50,7 +50,11 @@ pub async fn inspect_destination(
         statuses.push(status);
     }
     if statuses.is_empty() {
-        let mut status = empty;
+        let others = backups_by_cluster(&listing.entries, None);
+        let mut status = DestinationStatus {
+            other_clusters: others.into_keys().collect(),
+            ..empty
+        };
         listing.add_verifications(&mut status, &[]).await;
         statuses.push(status);
     }

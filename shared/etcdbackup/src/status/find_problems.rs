@@ -6,6 +6,7 @@ use super::model::{DestinationStatus, LastVerification, Status};
 use super::problem::{ProblemCause, StatusProblem};
 use crate::advice::Advice;
 use crate::cronjob::{JobRun, RunState};
+use crate::freshness::Flaw;
 use crate::verify::VerifyVerdict;
 
 /// Highest age of a backup without a schedule, in seconds.
@@ -139,6 +140,10 @@ fn backup_problems(status: &DestinationStatus) -> Vec<StatusProblem> {
         .take(NAMED_BACKUPS)
         .map(|bad| StatusProblem::new(&bad.url, ProblemCause::Flawed(bad.flaw)))
         .collect();
+    // With the wrong talosconfig, every backup has this flaw.
+    let unknown_ca = ProblemCause::Flawed(Flaw::UnknownCa);
+    problems.dedup_by(|older, newer| older.cause == unknown_ca && newer.cause == unknown_ca);
+
     if let Some(last) = &status.verified {
         let url = format!("{}/{}", status.destination, last.object);
         if last.verdict != VerifyVerdict::Good && !status.bad.iter().any(|bad| bad.url == url) {
@@ -189,7 +194,7 @@ fn seconds_since(start: Timestamp, end: Timestamp) -> i64 {
 mod tests {
     use super::super::model::{NewestBackup, OpenUpload, ScheduleStatus, TalosAccess};
     use super::*;
-    use crate::freshness::{Flaw, FlawedBackup};
+    use crate::freshness::FlawedBackup;
     use crate::signature::SignatureError;
 
     const NOW: &str = "2026-01-10T12:00:00Z";

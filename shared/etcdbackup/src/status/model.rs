@@ -77,6 +77,9 @@ pub struct DestinationStatus {
     /// Whether other clusters of this destination are judged, too.
     #[serde(skip)]
     pub is_shared: bool,
+    /// The clusters that have backups here, if the specified one has none.
+    #[serde(skip)]
+    pub other_clusters: Vec<String>,
     /// Number of backups.
     pub snapshots: usize,
     /// Number of other objects: partial, foreign, undated, dated in the future.

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::copy_verifier::{CopyVerifiedBy, CopyVerifier, prove_snapshot};
 use super::object_upload::ObjectUpload;
+use crate::advice::{Advice, Command};
 use crate::backup::{Cancel, without_manifest};
 use crate::catalogue::{
     CatalogueEntry, EntryKind, ObjectName, SizeAndDigest, manifest_key_beside, name_in_bucket,
@@ -16,6 +17,7 @@ use crate::messages::IntoFailure;
 use crate::signature::{
     CheckedBackup, SignedDocument, Signer, TrustedCas, put_signed, signature_key,
 };
+use crate::verify::has_failed;
 use backup_encryption::Identities;
 use backup_store::{ObjectBody, Store, StoreError};
 
@@ -87,9 +89,12 @@ pub struct CopyResult {
 pub async fn copy(
     copying: &CopyOptions,
     entry: &CatalogueEntry,
-    cancel: Cancel,
+    mut cancel: Cancel,
 ) -> Result<CopyResult, Failure> {
     let backup = CheckedBackup::read(copying.from.as_ref(), &entry.key, &copying.trusted).await?;
+    let refusal = copying.refuse_failed(entry);
+    cancel.unless_stopped(refusal).await??;
+
     let (copied, key) = copy_content(copying, entry, &backup, cancel).await?;
     let mut is_missing = copied.step == CopyOutcome::Copied;
     if copied.step == CopyOutcome::Exists {
@@ -245,6 +250,22 @@ pub(super) fn not_a_copy(
 }
 
 impl CopyOptions {
+    /// Checks the last verification of an original. A copy has no verdict, so it would count as good.
+    ///
+    /// # Errors
+    /// That verification has failed, or its record cannot be read.
+    pub async fn refuse_failed(&self, entry: &CatalogueEntry) -> Result<(), Failure> {
+        let from = self.from.as_ref();
+        if !has_failed(from, &entry.key, Some(entry.size), &self.trusted).await? {
+            return Ok(());
+        }
+
+        let url = from.url_of(&entry.key);
+        let what = format!("{url}: not copied: it failed its last verification");
+        let verify = Command::new("kubectl etcdbackup verify").arg(&url);
+        Err(Failure::new(Exit::Data, what).hint(Advice::new("see why", [verify])))
+    }
+
     /// Reads a backup in the target, and its content.
     pub(super) async fn read_existing(
         &self,

@@ -20,7 +20,9 @@ use crate::backup::{Cancel, OutputTarget, PullForm, SourceKind, cannot_open, pan
 use crate::catalogue::{Manifest, ObjectName, SizeAndDigest};
 use crate::drill::{self, Assertion, Culprit};
 use crate::failure::{Cause, Failure};
-use crate::signature::{Author, CheckedBackup, Measured, SignatureError, StoredBody, TrustedCas};
+use crate::signature::{
+    Author, CheckedBackup, Measured, SignatureError, StoredBody, TrustedCas, UNKNOWN_CA_HINT,
+};
 use crate::temporary_file::{create_unnamed_file, duplicate};
 use backup_encryption::{Identities, is_encrypted};
 use backup_store::{ObjectBody, Store};
@@ -37,7 +39,7 @@ pub use record::{
 };
 pub(crate) use stored_record::read_proofs_and_error;
 pub use stored_record::{
-    has_signed_record, keep_deeper_result, read_proofs, read_record, store_record,
+    has_failed, keep_deeper_result, may_store_unsigned, read_proofs, read_record, store_record,
 };
 
 /// Start of the finding for a check of a drill that failed. The name of the check follows.
@@ -158,9 +160,8 @@ fn judge_author(backup: &CheckedBackup, signed_since: &SignedSince, found: &mut 
         },
         Author::Unproven(error @ SignatureError::NotTrusted(_)) => {
             found.suspect(error.to_string());
-            found.note_local_problem(
-                "use the talosconfig of the cluster that made this backup, or specify its CA with `--talos-ca`",
-            );
+            found.note_local_problem(UNKNOWN_CA_HINT);
+            found.has_unknown_ca = true;
         }
         Author::Unproven(error) => found.suspect(error.to_string()),
         Author::NotChecked => {}
@@ -205,7 +206,7 @@ async fn verify_deeply(
     )
     .await;
     if let Err(failure) = pulled {
-        return judge_failure(failure, manifest, found);
+        return judge_failure(failure, measured.content(), manifest, found);
     }
     suspect_unencrypted(&measured, deep.identities.expect_encryption(key), found);
     let stored = measured.content();
@@ -249,16 +250,28 @@ fn judge_assertion(failed: &Assertion, found: &mut Verification) {
 /// Blames the backup only if its bytes are the cause. A wrong verdict would make the operator use an older one.
 fn judge_failure(
     failure: Failure,
+    stored: SizeAndDigest,
     manifest: Option<&Manifest>,
     found: &mut Verification,
 ) -> Result<(), Failure> {
+    if let Some(manifest) = manifest
+        && failure.cause.may_hide_damage()
+        && stored != manifest.stored
+    {
+        compare("the stored bytes", &stored, &manifest.stored, found);
+        found.stored = Some(stored);
+        return Ok(());
+    }
+
     match failure.cause {
         Cause::RawCopy if manifest.is_some_and(|manifest| manifest.raw) => {
             found.hindered_by(failure)
         }
         Cause::BackupDamaged | Cause::RawCopy => found.fail(failure.what),
         Cause::WrongIdentity | Cause::OverLimit => found.hindered_by(failure),
-        Cause::BackupUntrusted | Cause::UnknownCa | Cause::Other => return Err(failure),
+        Cause::BackupUntrusted | Cause::UnknownCa | Cause::IdentityFailed | Cause::Other => {
+            return Err(failure);
+        }
     }
     Ok(())
 }

@@ -107,6 +107,9 @@ pub struct Verification {
     /// The next step, if a key, CA, limit or program on this machine may have caused the verdict.
     #[serde(skip)]
     pub local_problem: Option<Advice>,
+    /// The backup is from another CA than those on this machine, so its cluster may not accept our signature.
+    #[serde(skip)]
+    pub has_unknown_ca: bool,
 }
 
 /// The recipients of a backup, according to its header.

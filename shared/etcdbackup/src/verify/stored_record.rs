@@ -38,14 +38,39 @@ pub async fn store_record(
     Ok(())
 }
 
-/// Whether the backup at `key` has a record with a signature, valid or not.
+/// Whether a result without an accepted signature may replace the record of the backup at `key`. Readers
+/// ignore such a result, so it may only remove a signed `good` that is no longer true.
 ///
 /// # Errors
-/// The signature cannot be read.
-pub async fn has_signed_record(store: &dyn Store, key: &str) -> Result<bool, StoreError> {
+/// The record or its signature cannot be read.
+pub async fn may_store_unsigned(
+    store: &dyn Store,
+    key: &str,
+    verdict: VerifyVerdict,
+) -> Result<bool, StoreError> {
     let place = signature_key(&key_beside(key));
     let signature = read_small_object(store, &place, SIGNATURE_LIMIT).await?;
-    Ok(signature.is_some())
+    if signature.is_none() {
+        return Ok(true);
+    }
+
+    let earlier = read_record(store, (key, None), None, &TrustedCas::default()).await?;
+    Ok(verdict == VerifyVerdict::Failed
+        && earlier.is_none_or(|earlier| earlier.verdict == VerifyVerdict::Good))
+}
+
+/// Whether the last verification of the backup at `key`, which has `size` bytes, found damage.
+///
+/// # Errors
+/// The record or its signature cannot be read.
+pub async fn has_failed(
+    store: &dyn Store,
+    key: &str,
+    size: Option<u64>,
+    trusted: &TrustedCas,
+) -> Result<bool, StoreError> {
+    let record = read_record(store, (key, size), None, trusted).await?;
+    Ok(record.is_some_and(|record| record.verdict == VerifyVerdict::Failed))
 }
 
 /// Returns whether the stored record says more than `found`, which must not replace it then. `found` gets its

@@ -10,4 +10,5 @@ mod many_days;
 pub(crate) mod prune;
 mod pull;
 pub(crate) mod status;
+mod verdicts;
 mod verify;
