@@ -22,7 +22,7 @@ pub const PROGRAM: Program = Program {
 ///
 /// Wipes the partition ETCD if there is one, otherwise EPHEMERAL with all images, logs and local
 /// volumes, and reboots the node. Machine configs are kept. The first node is wiped alone, the
-/// others follow when it is back.
+/// others follow when it is back. With `--discard-cluster`, all nodes are wiped at once.
 ///
 /// It refuses to wipe anything while most nodes have intact data, while the state of a node is
 /// unknown, or if the backup cannot restore this cluster.

@@ -183,7 +183,7 @@ impl SnapshotInput {
     }
 
     /// Also checks whether the encryption keys of a machine config decrypt the snapshot. Without a specified
-    /// one, that of the first node that shows it is used.
+    /// one, that of the first node that shows it is used. The nodes are also asked for the snapshot's volumes.
     ///
     /// # Errors
     /// The machine config of the node or the snapshot cannot be read.
@@ -205,7 +205,7 @@ impl SnapshotInput {
                 }
             },
         };
-        blocking(move || {
+        let mut input = blocking(move || {
             // The values of a damaged snapshot cannot be read reliably.
             if self.facts.damage.is_empty() {
                 let keys = keys.as_ref().map(|(keys, source)| (keys, source.as_str()));
@@ -213,7 +213,10 @@ impl SnapshotInput {
             }
             Ok(self)
         })
-        .await
+        .await?;
+
+        input.facts.volumes.look_on_nodes(talos, survey).await;
+        Ok(input)
     }
 }
 

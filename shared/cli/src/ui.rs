@@ -14,7 +14,7 @@ use indicatif::{MultiProgress, ProgressDrawTarget};
 use serde_json::json;
 
 use super::log::LogFormat;
-use super::text::{columns, message};
+use super::text::{columns, command_line, message};
 use etcdbackup::advice::Advice;
 use etcdbackup::failure::{Exit, Failure};
 use etcdbackup::printable::is_control;
@@ -201,7 +201,39 @@ impl Ui {
     /// Prints the message and the hint of a failure to stderr.
     pub fn failure(&self, failure: &Failure) {
         let (hint, exit) = (failure.hint.as_ref(), Some(failure.exit.code()));
-        self.print_message("ERROR", Some(("error:", RED)), &failure.what, hint, exit);
+        if failure.items.is_empty() || self.options.log_format == LogFormat::Json {
+            self.print_message(
+                "ERROR",
+                Some(("error:", RED)),
+                &failure.to_string(),
+                hint,
+                exit,
+            );
+        } else {
+            self.print_listing(failure);
+        }
+    }
+
+    /// Prints each item and each command on its own line, even without a terminal.
+    fn print_listing(&self, failure: &Failure) {
+        self.remember(format!("ERROR {}", printable(&failure.to_string())));
+
+        let mut lines = self.labelled("error:", RED, &format!("{}:", failure.what).into());
+        lines.extend(
+            failure
+                .items
+                .iter()
+                .map(|item| format!("  {}\n", printable(item))),
+        );
+        if let Some(hint) = &failure.hint {
+            lines += &self.labelled("hint:", CYAN, &format!("{}:", hint.text).into());
+            lines.extend(
+                hint.commands
+                    .iter()
+                    .map(|command| command_line("  ", command)),
+            );
+        }
+        self.write_to_stderr(&lines);
     }
 
     fn print_message(

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-use crate::shared_flags;
+use crate::shared_flags::{self, FILL_IN};
 use crate::shell::quote_word;
 
 /// A command line. `Display` quotes the words that a shell would change, and adds what the operator has
@@ -51,8 +51,16 @@ impl Command {
         while let Some(at) = words.windows(2).position(is_wrong) {
             words.drain(at..at + 2);
         }
-        words.iter().map(|word| quote_word(word)).collect()
+        words
+            .iter()
+            .map(|word| quote_word(if is_descriptor(word) { FILL_IN } else { word }))
+            .collect()
     }
+}
+
+/// Whether a path, such as that of `<(…)`, only exists in this process.
+fn is_descriptor(path: &str) -> bool {
+    path == "/dev/stdin" || path.starts_with("/dev/fd/") || path.starts_with("/proc/self/fd/")
 }
 
 impl fmt::Display for Command {
@@ -132,5 +140,14 @@ mod tests {
             advice.to_string(),
             "wipe the nodes: `talosctl-recover-wipe -n 10.0.0.1,10.0.0.2 --restore-from 'my backup'`, then `talosctl health`"
         );
+    }
+
+    #[test]
+    fn the_path_of_a_pipe_has_to_be_filled_in() {
+        for pipe in ["/dev/fd/63", "/proc/self/fd/11", "/dev/stdin"] {
+            let check = Command::new("talosctl-recover-check --identity").arg(pipe);
+
+            assert_eq!(check.to_string(), "talosctl-recover-check --identity FILE");
+        }
     }
 }

@@ -147,6 +147,8 @@ pub struct Failure {
     pub exit: Exit,
     /// The message: it names the node, bucket or file that failed, and the reason. One line without a full stop.
     pub what: String,
+    /// The things that the message is about, such as paths. Each is printed on its own line.
+    pub items: Vec<String>,
     /// The next step.
     pub hint: Option<Advice>,
     /// Why it failed.
@@ -162,6 +164,7 @@ impl Failure {
         Self {
             exit: exit.into(),
             what: what.into(),
+            items: Vec::new(),
             hint: None,
             cause: Cause::Other,
             retry_with: None,
@@ -184,6 +187,13 @@ impl Failure {
     /// Creates a failure whose message ends with the text of an error, such as that of a file.
     pub fn caused_by(exit: Exit, what: impl fmt::Display, error: &(dyn Error + 'static)) -> Self {
         Self::new(exit, format!("{what}: {}", describe(error)))
+    }
+
+    /// Adds the things that the message is about.
+    #[must_use]
+    pub fn listing(mut self, items: Vec<String>) -> Self {
+        self.items = items;
+        self
     }
 
     /// Adds the next step.
@@ -212,7 +222,10 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.what)
+        match self.items.as_slice() {
+            [] => f.write_str(&self.what),
+            items => write!(f, "{}: {}", self.what, items.join("; ")),
+        }
     }
 }
 

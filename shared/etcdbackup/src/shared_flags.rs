@@ -33,6 +33,10 @@ pub static SHARED_FLAGS: &[(&str, &str)] = &[
     ("talosctl-snapshot-take", "--talosconfig --context --endpoints"),
 ];
 
+/// Stands for a pipe, which the next command cannot read again. Without the flag, that command would use a
+/// default, which can belong to another cluster.
+pub(crate) const FILL_IN: &str = "FILE";
+
 static GIVEN: OnceLock<Vec<GivenFlag>> = OnceLock::new();
 
 /// A flag that the operator specified, with one value.
@@ -55,8 +59,7 @@ pub fn remember(program: &str, mut flags: Vec<GivenFlag>) {
     for flag in &mut flags {
         flag.name = common_name(program, &flag.name).to_owned();
     }
-    // stdin can be read only once.
-    flags.retain(|flag| shared.contains(&flag.name.as_str()) && flag.value != "-");
+    flags.retain(|flag| shared.contains(&flag.name.as_str()));
     let _set_once = GIVEN.set(flags);
 }
 
@@ -80,7 +83,10 @@ pub(crate) fn complete(words: &[String], given: &[GivenFlag]) -> Vec<String> {
                 && !(one.from_variable && reads_variables)
                 && !has_flag(own, flag, &one.value)
         });
-        all.extend(missing.flat_map(|one| [flag.to_owned(), one.value.clone()]));
+        for GivenFlag { value, .. } in missing {
+            let value = if value == "-" { FILL_IN } else { value };
+            all.extend([flag, value].map(str::to_owned));
+        }
     }
     all.extend_from_slice(rest);
     all

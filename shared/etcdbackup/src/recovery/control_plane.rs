@@ -36,10 +36,15 @@ impl Survey {
                 format!("several nodes are called {name}: {}", titles.join(", "))
             }
         };
-        Err(Failure::new(Exit::Usage, what).hint(Advice::new(
-            format!(
-                "specify a node's own address with `{flag}`. To list all control plane nodes, run"
+        let specify = match behind.filter(|_| called.is_empty()) {
+            Some(node) => format!(
+                "if you mean that node, specify `{flag} {}`",
+                quote_word(&node.node)
             ),
+            None => format!("specify a node's own address with `{flag}`"),
+        };
+        Err(Failure::new(Exit::Usage, what).hint(Advice::new(
+            format!("{specify}. To list all control plane nodes, run"),
             [Command::new("talosctl-recover-check")],
         )))
     }

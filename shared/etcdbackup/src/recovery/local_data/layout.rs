@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use talos_client::Mount;
 
 pub(super) const EPHEMERAL: &str = "/var";
-const OVERLAYS_DIRECTORY: &str = "/var/system/overlays";
+pub(super) const OVERLAYS_DIRECTORY: &str = "/var/system/overlays";
 
 /// Directories outside `/var` whose changes Talos stores on EPHEMERAL. Since 1.14, only `/opt` is left.
 const OVERLAYS: [&str; 4] = [
@@ -14,6 +14,9 @@ const OVERLAYS: [&str; 4] = [
     "/opt",
     "/usr/libexec/kubernetes",
 ];
+
+/// The kubelet sees this directory without an extra mount, so volumes are often stored next to its files.
+const KUBELET_DIRECTORY: &str = "/var/lib/kubelet";
 
 /// Links to `/run`, which is in memory.
 const IN_MEMORY: [&str; 2] = ["/var/lock", "/var/run"];
@@ -42,7 +45,20 @@ const RECREATED: &[&str] = &[
     "/var/lib/dockershim",
     "/var/lib/etcd",
     "/var/lib/etcd.snapshot",
-    "/var/lib/kubelet",
+    "/var/lib/kubelet/checkpoints",
+    "/var/lib/kubelet/config.json",
+    "/var/lib/kubelet/config.yaml",
+    "/var/lib/kubelet/csi-plugins",
+    "/var/lib/kubelet/device-plugins",
+    "/var/lib/kubelet/image_manager",
+    "/var/lib/kubelet/pki",
+    "/var/lib/kubelet/plugin-containers",
+    "/var/lib/kubelet/plugins",
+    "/var/lib/kubelet/plugins_registry",
+    "/var/lib/kubelet/pod-resources",
+    "/var/lib/kubelet/pods",
+    "/var/lib/kubelet/seccomp",
+    "/var/lib/kubelet/volumeplugins",
     "/var/lib/nfs/rpc_pipefs",
     "/var/lib/nfs/sm",
     "/var/lib/nfs/sm.bak",
@@ -100,6 +116,9 @@ impl Layout {
         if let Some(directory) = self.recreated.iter().find(|own| path.starts_with(own)) {
             return Content::Recreated(directory.clone());
         }
+        if is_kubelet_state(path) {
+            return Content::Recreated(path.to_owned());
+        }
 
         let mut known = self.elsewhere.iter().chain(&self.recreated);
         if known.any(|below| below.starts_with(path)) {
@@ -108,6 +127,22 @@ impl Layout {
             Content::Data
         }
     }
+
+    /// The entry of a system directory that contains this path. The search of the disk skips it. A volume of
+    /// the whole directory, such as `/var/log`, has none: it only lets a pod read the system's files.
+    pub(super) fn unsearched_entry<'p>(&self, path: &'p Path) -> Option<&'p Path> {
+        let Content::Recreated(directory) = self.content(path) else {
+            return None;
+        };
+        path.ancestors()
+            .find(|entry| entry.parent() == Some(&directory))
+    }
+}
+
+/// Files such as `cpu_manager_state`. Many releases of Kubernetes add one.
+fn is_kubelet_state(path: &Path) -> bool {
+    path.parent() == Some(Path::new(KUBELET_DIRECTORY))
+        && path.to_string_lossy().ends_with("_state")
 }
 
 /// Where below `/var` a path of the host is stored, if it is stored there.
@@ -138,4 +173,26 @@ pub(super) fn host_path(stored: &Path) -> PathBuf {
 fn overlay_directory(overlay: &str, suffix: &str) -> PathBuf {
     let name = overlay.trim_start_matches('/').replace('/', "-");
     Path::new(OVERLAYS_DIRECTORY).join(format!("{name}-{suffix}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_kubelets_own_files_are_recreated() {
+        let content = |name| Layout::new(&[]).content(&Path::new(KUBELET_DIRECTORY).join(name));
+
+        assert_eq!(content("pgdata"), Content::Data);
+        assert_eq!(content("pgdata/app_state"), Content::Data);
+        for name in [
+            "pods/a",
+            "plugins",
+            "plugins_registry",
+            "device-plugins",
+            "cpu_manager_state",
+        ] {
+            assert!(matches!(content(name), Content::Recreated(_)), "{name}");
+        }
+    }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::layout::{Content, Layout, host_path};
+use super::layout::{Content, Layout, OVERLAYS_DIRECTORY, host_path};
 use super::snapshot_volumes::LocalVolume;
 use crate::advice::Command;
 use crate::printable::{is_control, printable};
@@ -49,23 +49,26 @@ impl LocalLoss {
             let layout = Layout::new(node.storage.mounts.get().map_or(&[], Vec::as_slice));
             loss.unread_volumes = backup.volumes.unread;
             for volume in backup.volumes.on_node(node) {
-                loss.add_volume(volume, &layout);
+                loss.add_volume(volume, &layout, |path| backup.volumes.is_absent(node, path));
             }
         }
         loss
     }
 
-    fn add_volume(&mut self, volume: &LocalVolume, layout: &Layout) {
+    fn add_volume(
+        &mut self,
+        volume: &LocalVolume,
+        layout: &Layout,
+        is_absent: impl Fn(&Path) -> bool,
+    ) {
         let is_pinned = volume.nodes.is_some();
         let unsearched = match layout.content(&volume.path) {
             Content::Elsewhere => return,
-            // A volume of the whole directory, such as `/var/log`, only lets a pod read the system's files.
-            Content::Recreated(directory) if directory == volume.path => return,
             // One copy is enough for all volumes of a provisioner.
-            Content::Recreated(directory) => {
-                let mut parents = volume.path.ancestors();
-                parents.find(|path| path.parent() == Some(&directory))
-            }
+            Content::Recreated(_) => match layout.unsearched_entry(&volume.path) {
+                Some(entry) => (!is_absent(entry)).then_some(entry),
+                None => return,
+            },
             Content::Data if self.is_unlisted && is_pinned => Some(volume.path.as_path()),
             Content::Data | Content::Mixed => None,
         };
@@ -95,6 +98,19 @@ impl LocalLoss {
         self.describe_paths().collect::<Vec<_>>().join(", ")
     }
 
+    /// One line for each path. It also explains why a copy command reads another path.
+    pub(crate) fn copy_lines(&self) -> impl Iterator<Item = String> {
+        let sources = self.paths.keys();
+
+        sources.zip(self.describe_paths()).map(|(source, line)| {
+            if host_path(source) == *source {
+                line
+            } else {
+                format!("{line}, which Talos stores in {OVERLAYS_DIRECTORY}")
+            }
+        })
+    }
+
     /// The lines for the plan of a wipe.
     pub(crate) fn plan_lines(&self) -> Vec<String> {
         let mut lines: Vec<String> = self
@@ -107,7 +123,9 @@ impl LocalLoss {
         }
         if !self.empty_volumes.is_empty() {
             let volumes = name_volumes(&self.empty_volumes);
-            lines.push(format!("has no data of {volumes}"));
+            lines.push(format!(
+                "nothing to copy for {volumes}: no files on this node"
+            ));
         }
         if self.unread_volumes > 0 {
             let count = self.unread_volumes;

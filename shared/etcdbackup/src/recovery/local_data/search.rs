@@ -16,7 +16,7 @@ const MOST_SEPARATE_VOLUMES: usize = 5;
 /// Size of an empty directory on ext4. On XFS it is smaller.
 const EMPTY_DIRECTORY_BYTES: u64 = 4096;
 /// Maximum number of calls to one node at the same time.
-const PARALLEL: usize = 8;
+pub(super) const PARALLEL: usize = 8;
 
 /// A file or directory on EPHEMERAL that nobody recreates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -69,6 +69,15 @@ pub(crate) async fn search_disk(
         .collect()
         .await;
     Ok(measured.into_iter().flatten().collect())
+}
+
+/// Whether the node shows that it has no data at this path.
+pub(super) async fn has_no_data(node: &Node<'_>, path: &Path) -> bool {
+    match node.list(&path.to_string_lossy(), 1).await {
+        Ok(None) => true,
+        Ok(Some(entries)) => matches!(entries.as_slice(), [itself] if itself.is_directory),
+        Err(_) => false,
+    }
 }
 
 /// The entries of a directory, with absolute paths.

@@ -1,25 +1,36 @@
-//! The hostPath and local PersistentVolumes of a snapshot, and the nodes that they belong to.
+//! The hostPath and local volumes of a snapshot, and the nodes that they belong to.
 
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
+use futures::{StreamExt, stream};
 use serde_json::Value as Json;
 
-use super::layout::stored_path;
+use super::layout::{Content, Layout, stored_path};
+use super::search::{PARALLEL, has_no_data};
 use crate::json::{items, text};
-use crate::recovery::survey::NodeSurvey;
-use etcd_snapshot::kubernetes::{ObjectVersion, ParsedKey, StoredValue, decode_object};
+use crate::recovery::survey::{NodeSurvey, Survey};
+use etcd_snapshot::kubernetes::{ObjectKey, ObjectVersion, ParsedKey, StoredValue, decode_object};
+use talos_client::Talos;
 
 const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 /// Labels and fields whose value is the name of a node. A zone, for example, can be any node.
 const NODE_NAME_KEYS: [&str; 3] = [HOSTNAME_LABEL, "metadata.name", "openebs.io/nodename"];
-/// Memory for volumes, and again for nodes. That is enough for about 10,000 of each.
+/// Memory for PersistentVolumes, and again for the volumes of pods and for nodes. That is enough for about
+/// 10,000 of each.
 const MOST_BYTES: usize = 4 * 1024 * 1024;
+/// Number of paths that a node is asked for. The others count as data.
+const MOST_ASKED: usize = 100;
 
 /// The volumes in a snapshot that are stored on the EPHEMERAL partition of some node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SnapshotVolumes {
     volumes: Vec<LocalVolume>,
     volume_bytes: usize,
+    /// Tenants create pods, so these volumes must not use up the memory of the others.
+    pod_volume_bytes: usize,
+    /// The paths in system directories at which a node has no data, by its address.
+    absent: BTreeMap<String, BTreeSet<PathBuf>>,
     /// The name, hostname label and addresses of each Node.
     node_names: Vec<Vec<String>>,
     node_bytes: usize,
@@ -27,10 +38,10 @@ pub struct SnapshotVolumes {
     pub(super) unread: usize,
 }
 
-/// A hostPath or local PersistentVolume.
+/// A hostPath or local PersistentVolume, or a hostPath volume of a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LocalVolume {
-    /// Its name and claim, for messages.
+    /// Its name with its claim or pod, for messages.
     pub(super) title: String,
     /// Its path below `/var`.
     pub(super) path: PathBuf,
@@ -51,10 +62,47 @@ impl SnapshotVolumes {
                 Ok(volume) => self.add_volume(key.name, &volume),
                 Err(_) => self.unread += 1,
             },
+            // The search of the disk finds the data of a pod in any case. Only its name would be missing.
+            ("", "pods") => self.add_pod(&key, &decode().unwrap_or_default()),
             // Without its Node, a machine is still recognized by its hostname.
             ("", "nodes") => self.add_node(key.name, &decode().unwrap_or_default()),
             _ => {}
         }
+    }
+
+    /// Asks the nodes for the volumes in system directories, which their survey did not search.
+    pub async fn look_on_nodes(&mut self, talos: &Talos, survey: &Survey) {
+        for node in survey.answering() {
+            let layout = Layout::new(node.storage.mounts.get().map_or(&[], Vec::as_slice));
+            let paths: BTreeSet<PathBuf> = self
+                .on_node(node)
+                .into_iter()
+                .filter_map(|volume| layout.unsearched_entry(&volume.path))
+                .map(Path::to_owned)
+                .collect();
+            if paths.is_empty() {
+                continue;
+            }
+            let Ok(connected) = &talos.connect_node(&node.node).await else {
+                continue;
+            };
+
+            let absent = stream::iter(paths)
+                .take(MOST_ASKED)
+                .map(|path| async move { has_no_data(connected, &path).await.then_some(path) })
+                .buffered(PARALLEL)
+                .filter_map(std::future::ready)
+                .collect()
+                .await;
+            self.absent.insert(node.node.clone(), absent);
+        }
+    }
+
+    /// Whether the node has shown that it has no data at this path in a system directory.
+    pub(super) fn is_absent(&self, node: &NodeSurvey, path: &Path) -> bool {
+        self.absent
+            .get(&node.node)
+            .is_some_and(|paths| paths.contains(path))
     }
 
     /// The volumes that may have data on this node.
@@ -87,20 +135,46 @@ impl SnapshotVolumes {
         let claim = &spec["claimRef"];
         let title = match text(&claim["name"]) {
             "" => name.to_owned(),
-            claim_name => format!("{name} of {}/{claim_name}", text(&claim["namespace"])),
+            claim_name => format!(
+                "{name} for claim {}/{claim_name}",
+                text(&claim["namespace"])
+            ),
         };
         let nodes = named_nodes(&spec["nodeAffinity"]["required"]["nodeSelectorTerms"]);
 
-        let bytes = size_of::<LocalVolume>()
-            + title.len()
-            + path.as_os_str().len()
-            + nodes.as_deref().map_or(0, memory_of);
+        let volume = LocalVolume { title, path, nodes };
+        let bytes = volume.memory();
         if self.volume_bytes + bytes > MOST_BYTES {
             self.unread += 1;
             return;
         }
         self.volume_bytes += bytes;
-        self.volumes.push(LocalVolume { title, path, nodes });
+        self.volumes.push(volume);
+    }
+
+    /// System pods mount the directories of Talos and Kubernetes, so only other paths are volumes with data.
+    fn add_pod(&mut self, key: &ObjectKey<'_>, pod: &Json) {
+        let node = text(&pod["spec"]["nodeName"]);
+        let namespace = key.namespace.unwrap_or_default();
+
+        for source in items(&pod["spec"]["volumes"]) {
+            let Some(path) = stored_path(text(&source["hostPath"]["path"]))
+                .filter(|path| Layout::new(&[]).content(path) == Content::Data)
+            else {
+                continue;
+            };
+            let volume = LocalVolume {
+                title: format!("{} of pod {namespace}/{}", text(&source["name"]), key.name),
+                path,
+                nodes: Some(vec![node.to_owned()]),
+            };
+
+            let bytes = volume.memory();
+            if self.pod_volume_bytes + bytes <= MOST_BYTES {
+                self.pod_volume_bytes += bytes;
+                self.volumes.push(volume);
+            }
+        }
     }
 
     pub(super) fn add_node(&mut self, name: &str, node: &Json) {
@@ -120,6 +194,15 @@ impl SnapshotVolumes {
             self.node_bytes += bytes;
             self.node_names.push(names);
         }
+    }
+}
+
+impl LocalVolume {
+    fn memory(&self) -> usize {
+        size_of::<Self>()
+            + self.title.len()
+            + self.path.as_os_str().len()
+            + self.nodes.as_deref().map_or(0, memory_of)
     }
 }
 
@@ -200,5 +283,25 @@ mod tests {
         }
 
         assert_eq!((volumes.volumes.len(), volumes.unread), (3, 7));
+    }
+
+    #[test]
+    fn pods_cannot_crowd_out_persistent_volumes() {
+        let key = ObjectKey {
+            group: "",
+            resource: "pods",
+            namespace: Some("tenant"),
+            name: "large",
+        };
+        let source = json!({"name": "x".repeat(MOST_BYTES / 4), "hostPath": {"path": "/var/data"}});
+        let pod = json!({"spec": {"nodeName": "cp-1", "volumes": [source]}});
+
+        let mut volumes = SnapshotVolumes::default();
+        for _ in 0..10 {
+            volumes.add_pod(&key, &pod);
+        }
+        volumes.add_volume(&"x".repeat(MOST_BYTES / 2), &volume(&Json::Null));
+
+        assert_eq!((volumes.volumes.len(), volumes.unread), (4, 0));
     }
 }

@@ -13,6 +13,7 @@ pub(super) fn check_local_data(
     backup: &SnapshotFacts,
 ) -> Result<(), Failure> {
     let mut reasons = Vec::new();
+    let mut paths = Vec::new();
     let mut commands = Vec::new();
     let mut is_all_listed = true;
 
@@ -32,13 +33,12 @@ pub(super) fn check_local_data(
         }
 
         let loss = LocalLoss::find(node, Some(backup));
-        if loss.has_data() {
-            reasons.push(format!(
-                "node {title} has other data on its EPHEMERAL partition, which the wipe would delete: {}",
-                loss.summary()
-            ));
-            commands.extend(loss.copy_commands(node));
-        }
+        paths.extend(loss.copy_lines().map(|line| format!("{title}: {line}")));
+        commands.extend(loss.copy_commands(node));
+    }
+
+    if !paths.is_empty() {
+        reasons.push("the wipe would delete other data on the EPHEMERAL partition".to_owned());
     }
     if reasons.is_empty() {
         return Ok(());
@@ -49,5 +49,7 @@ pub(super) fn check_local_data(
     } else {
         "look for data and copy it to your machine, then add `--lose-local-data`"
     };
-    Err(Failure::new(Exit::No, reasons.join("; ")).hint(Advice::new(text, commands)))
+    Err(Failure::new(Exit::No, reasons.join("; "))
+        .listing(paths)
+        .hint(Advice::new(text, commands)))
 }

@@ -1,12 +1,15 @@
 //! Checks the wipe of a working cluster that the operator gives up.
 
 use super::super::condition::Condition;
+use super::super::control_plane::node_unknown;
 use super::super::next_command::discard_command;
 use super::super::problems::{MemberProblem, find_problems};
 use super::super::snapshot_facts::SnapshotFacts;
 use super::super::survey::{NodeSurvey, Survey};
 use crate::advice::Advice;
 use crate::failure::{Exit, Failure};
+
+const ALL_MEMBERS: &str = "`--discard-cluster` is for a wipe of all members";
 
 /// Checks that all members are wiped, and that they can still be reached afterwards.
 pub(super) fn check_discard(
@@ -21,23 +24,40 @@ pub(super) fn check_discard(
     check_endpoints_outlast_etcd(survey)
 }
 
-/// A wipe of some members would only cost the others their quorum.
+/// A wipe of some members would only cost the others their quorum. A member that is down keeps its data too.
 fn check_no_member_is_left(
     survey: &Survey,
     targets: &[&NodeSurvey],
     backup: &SnapshotFacts,
 ) -> Result<(), Failure> {
-    let left: Vec<String> = survey
-        .nodes_in(Condition::Voting)
-        .filter(|node| !targets.contains(node))
-        .map(NodeSurvey::title)
-        .collect();
+    let members = survey.nodes.iter().filter_map(|node| node.members.get());
+    let is_member = |node: &NodeSurvey| {
+        members
+            .clone()
+            .flatten()
+            .any(|member| node.is_member(member))
+    };
+
+    let mut left = Vec::new();
+    for node in survey.nodes.iter().filter(|node| !targets.contains(node)) {
+        match survey.condition(node) {
+            Condition::Voting => left.push(node.title()),
+            Condition::Waiting | Condition::Empty | Condition::Lost => {}
+            _ if !is_member(node) => {}
+            Condition::Unknown(unknown) => {
+                let mut failure = node_unknown(node, &unknown);
+                failure.what = format!("{ALL_MEMBERS}, but one cannot be checked: {failure}");
+                return Err(failure);
+            }
+            _ => left.push(node.title()),
+        }
+    }
     if left.is_empty() {
         return Ok(());
     }
 
     let what = format!(
-        "`--discard-cluster` is for a wipe of all members, but these are not specified: {}",
+        "{ALL_MEMBERS}, but these are not specified: {}",
         left.join(", ")
     );
     Err(Failure::new(Exit::No, what).hint(Advice::new(

@@ -54,6 +54,9 @@ impl WipePlan {
         if self.wipe.is_empty() {
             return text;
         }
+        if self.at_once && self.wipe.len() > 1 {
+            text += "order: all nodes at once, because a node that is wiped alone would rejoin\n";
+        }
         let is_ephemeral = |step: &WipeStep| step.place == EtcdPartition::Ephemeral;
         text += if self.wipe.iter().any(is_ephemeral) {
             "deleted: etcd data, container images, logs and local volumes of these nodes\n"

@@ -339,6 +339,21 @@ mod tests {
     }
 
     #[test]
+    fn a_member_that_is_down_is_not_left_out_of_a_discarded_cluster() {
+        let discard = |third| {
+            let cluster = survey(&[Is::Voting, Is::Voting, third]);
+            refusal(&cluster, &file(), (&[FIRST, SECOND], &[]), Some("prod"))
+        };
+
+        for third in [Is::Silent, Is::Stopped, Is::Denied] {
+            assert!(discard(third).contains("cp-3"), "{third:?}");
+        }
+        for third in [Is::Lost, Is::Waiting] {
+            assert_eq!(discard(third), "", "{third:?}");
+        }
+    }
+
+    #[test]
     fn neither_of_two_clusters_is_wiped_before_its_data_is_saved() {
         let mut cluster = survey(&[Is::Voting; 3]);
         let wipe =
