@@ -25,6 +25,8 @@ const WIDGET: &str = "/registry/example.org/widgets/old";
 const AUTOSCALER: &str = "/registry/horizontalpodautoscalers/web/old";
 /// Kubernetes 1.25 removed this type.
 const POLICY: &str = "/registry/podsecuritypolicy/old";
+/// kube-apiserver reads this type from `/registry/ingress`, so it lists nothing here.
+const INGRESS: &str = "/registry/networking.k8s.io/ingresses/web/old";
 const GADGET: &str = "/registry/example.net/gadgets/old";
 const GADGETS: &str =
     "/registry/apiextensions.k8s.io/customresourcedefinitions/gadgets.example.net";
@@ -185,6 +187,7 @@ fn objects_that_the_api_server_cannot_decode_are_named() {
         (GADGETS, json(gadgets())),
         (GADGET, json(object("example.net/v1", "Gadget"))),
         (POLICY, policy.to_vec()),
+        (INGRESS, json(object("networking.k8s.io/v1", "Ingress"))),
     ])
     .code(1)
     .json();
@@ -192,6 +195,7 @@ fn objects_that_the_api_server_cannot_decode_are_named() {
     for (name, outcome, key) in [
         ("widgets.example.org", "failed", WIDGET),
         ("horizontalpodautoscalers.autoscaling", "failed", AUTOSCALER),
+        ("ingresses.networking.k8s.io", "failed", INGRESS),
         ("gadgets.example.net", "skipped", GADGET),
         ("PodSecurityPolicy.policy", "skipped", POLICY),
     ] {

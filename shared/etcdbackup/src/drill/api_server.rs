@@ -15,6 +15,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Value as Json, json};
 
 use super::assertions::{Assertion, AssertionOutcome, Culprit};
+use super::client::DrillClient;
 use super::objects::{ReadObjects, read_objects};
 use super::process::DrillProcess;
 use super::server::CLIENT_SOCKET;
@@ -167,6 +168,7 @@ impl RunningApiServer {
     /// Reads every object. `store` is what was restored, and `has_keys` means that the server can decrypt.
     pub(super) async fn read_objects(
         &self,
+        etcd: &DrillClient,
         store: File,
         has_keys: bool,
     ) -> Result<(ReadObjects, Vec<Assertion>), Failure> {
@@ -181,7 +183,7 @@ impl RunningApiServer {
             let read = ReadObjects::start(&self.api).await;
             return Ok((read.map_err(|error| self.failed(error))?, vec![failed]));
         }
-        read_objects(&self.api, store, has_keys, |error| self.failed(error)).await
+        read_objects(&self.api, etcd, store, has_keys, |error| self.failed(error)).await
     }
 
     fn failed(&self, error: KubeError) -> Failure {

@@ -152,7 +152,7 @@ async fn run(
         restored += begun.elapsed();
         let has_keys = program.keys.is_some();
         let upload = store.file().try_clone().map_err(unusable)?;
-        let (read, unread) = running.read_objects(upload, has_keys).await?;
+        let (read, unread) = running.read_objects(client, upload, has_keys).await?;
         assertions.extend(unread);
         kubernetes = Some(read);
     }

@@ -1,7 +1,7 @@
 //! Reads every object in a restored etcd through kube-apiserver.
 //!
-//! Each type is listed in pages, without the content of its objects. If that fails, one of them cannot be read.
-//! Then each object of this type is read separately, to find it.
+//! Each type is listed in pages, without the content of its objects. If that fails, or if the store has more
+//! of them, one cannot be read. Then each object of this type is read separately, to find it.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -18,6 +18,7 @@ use serde_json::Value as Json;
 use tokio::task::spawn_blocking;
 
 use super::assertions::{Assertion, AssertionOutcome, Culprit};
+use super::client::DrillClient;
 use crate::backup::panicked;
 use crate::failure::Failure;
 use crate::recovery::each_object;
@@ -30,12 +31,16 @@ const AT_ONCE: usize = 8;
 const MOST_KEYS: usize = 100;
 /// Number of keys of each type in a text.
 const NAMED_KEYS: usize = 3;
+/// The revision that stands for the newest one.
+const NOW: i64 = 0;
 /// Part of the server's error if a webhook has to convert a custom resource.
 const NEEDS_WEBHOOK: &str = "conversion webhook";
 /// Why such resources are not tested.
 const NO_WEBHOOK: &str = "a webhook has to convert them, which cannot run here";
 /// A newer version has removed a type, or an older one does not have it yet.
 const NO_TYPE: &str = "this kube-apiserver does not have their type";
+/// The server looks for them under other keys.
+const NOT_FOUND: &str = "they are in etcd, but kube-apiserver does not find them";
 /// Such custom resources are left over, and no version can read them.
 const NO_DEFINITION: &str = "no CustomResourceDefinition serves them";
 
@@ -62,7 +67,7 @@ impl ReadObjects {
     }
 }
 
-/// Types such as `deployments.apps`. Those that cannot be listed have a resource.
+/// Types such as `deployments.apps`. Those that cannot be listed completely have a resource.
 type ListedTypes = HashMap<String, Option<ApiResource>>;
 
 /// API groups and kinds.
@@ -84,17 +89,21 @@ struct UnlistedObject {
 /// an assertion for each type with objects that were not read.
 pub(super) async fn read_objects(
     api: &ApiServer,
+    etcd: &DrillClient,
     store: File,
     has_keys: bool,
     failed: impl Fn(KubeError) -> Failure,
 ) -> Result<(ReadObjects, Vec<Assertion>), Failure> {
-    let (mut read, types) = list_types(api).await.map_err(&failed)?;
+    let count = move || count_stored(&store).map(|stored| (store, stored));
+    let (store, stored) = spawn_blocking(count).await.map_err(|_| panicked())??;
+    let (mut read, types) = list_types(api, &stored).await.map_err(&failed)?;
+
     let find = move || find_unlisted(&store, &types, has_keys);
     let (encrypted, unlisted) = spawn_blocking(find).await.map_err(|_| panicked())??;
     read.encrypted = encrypted;
     let answers = stream::iter(unlisted).map(async |object| {
         let obstacle = match &object.path {
-            Ok(path) => try_to_read(api, path).await?,
+            Ok(path) => try_to_read(api, path, etcd, &object.etcd_key).await?,
             Err(obstacle) => Some(obstacle.clone()),
         };
         Ok::<_, KubeError>((object, obstacle))
@@ -120,9 +129,21 @@ pub(super) async fn read_objects(
     Ok((read, unread.into_values().map(name_keys).collect()))
 }
 
+/// The number of objects of each type.
+fn count_stored(store: &File) -> Result<HashMap<String, usize>, Failure> {
+    let mut counts = HashMap::new();
+    each_object(store, "the restored snapshot", |entry| {
+        if let (true, ParsedKey::Object(object)) = (entry.live, entry.key) {
+            *counts.entry(object.full_resource()).or_default() += 1;
+        }
+    })?;
+    Ok(counts)
+}
+
 /// Lists all types.
 async fn list_types(
     api: &ApiServer,
+    stored: &HashMap<String, usize>,
 ) -> Result<(ReadObjects, (ListedTypes, ServedKinds)), KubeError> {
     let mut read = ReadObjects::start(api).await?;
     let (mut types, mut kinds) = (HashMap::new(), HashSet::new());
@@ -142,6 +163,9 @@ async fn list_types(
         let (path, content) = (&resource.path, ListContent::Metadata);
         let listed = api.list::<IgnoredAny, ()>(path, content, |_| None).await;
         match listed {
+            Ok(listed) if stored.get(&name).is_some_and(|count| listed.count < *count) => {
+                types.insert(name, Some(resource));
+            }
             Ok(listed) => {
                 read.objects += listed.count;
                 types.insert(name, None);
@@ -231,13 +255,22 @@ fn path_of(served: &ApiResource, object: &ObjectKey<'_>) -> String {
 }
 
 /// Reads one object. Returns why that was not possible.
-async fn try_to_read(api: &ApiServer, path: &str) -> Result<Option<Obstacle>, KubeError> {
+async fn try_to_read(
+    api: &ApiServer,
+    path: &str,
+    etcd: &DrillClient,
+    etcd_key: &str,
+) -> Result<Option<Obstacle>, KubeError> {
     let Err(error) = api.get::<IgnoredAny>(path).await else {
         return Ok(None);
     };
     match error.cause() {
-        // Its lease has expired.
-        KubeErrorCause::Absent => Ok(None),
+        // Since the restore, events may have expired, and the server may have deleted old objects of its own.
+        KubeErrorCause::Absent => Ok(match etcd.get(etcd_key.as_bytes(), NOW).await {
+            Ok(None) => None,
+            Ok(Some(_)) => Some((AssertionOutcome::Failed, NOT_FOUND.into())),
+            Err(status) => Some((AssertionOutcome::Failed, status.message().to_owned().into())),
+        }),
         KubeErrorCause::Answer | KubeErrorCause::Invalid
             if error.reason().contains(NEEDS_WEBHOOK) =>
         {
