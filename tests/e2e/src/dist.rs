@@ -1,9 +1,11 @@
 //! The release archive of the built suite, as `make dist` packs it.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use crate::{programs, text};
+use assert_cmd::Command;
+
+use crate::programs;
+use crate::run::PATIENCE;
 
 /// An archive, its digest and krew manifests in a directory.
 pub struct Dist {
@@ -19,38 +21,25 @@ impl Dist {
     /// # Panics
     /// When the suite cannot be packed.
     pub fn pack(folder: &Path) -> Self {
-        // Debug information would make the archive much larger.
-        let suite = folder.join("etcdbackup");
-        let mut strip = Command::new("strip");
-        done(
-            strip
-                .arg("-o")
-                .arg(&suite)
-                .arg(programs().join("etcdbackup")),
-        );
-        let system = match std::env::consts::OS {
+        let suite = stripped_suite(folder);
+        let out = folder.join("dist");
+        let (rust_system, go_system) = match std::env::consts::OS {
             "macos" => ("apple-darwin", "darwin"),
             _ => ("unknown-linux-gnu", "linux"),
         };
-        let out = folder.join("dist");
-        let dist = || dist(&out);
-        let triple = format!("{}-{}", std::env::consts::ARCH, system.0);
-        done(
-            dist()
-                // Tests check the contents of the archive, not its size.
-                .args([
-                    "archive",
-                    "--gzip-level=1",
-                    "--target",
-                    &triple,
-                    "--program",
-                ])
-                .arg(&suite),
-        );
-        done(dist().arg("manifests"));
+
+        dist(&out)
+            .arg("archive")
+            .arg(format!("--target={}-{rust_system}", std::env::consts::ARCH))
+            .arg("--program")
+            .arg(suite)
+            .assert()
+            .success();
+        dist(&out).arg("manifests").assert().success();
+
         Self {
             folder: out,
-            platform: format!("{}-{}", system.1, go_arch()),
+            platform: format!("{go_system}-{}", go_arch()),
         }
     }
 
@@ -68,6 +57,19 @@ impl Dist {
     }
 }
 
+/// Copies the suite into `folder` without its debug information, which is most of its size.
+fn stripped_suite(folder: &Path) -> PathBuf {
+    let suite = folder.join("etcdbackup");
+    Command::new("strip")
+        .arg("-o")
+        .arg(&suite)
+        .arg(programs().join("etcdbackup"))
+        .timeout(PATIENCE)
+        .assert()
+        .success();
+    suite
+}
+
 /// Go's name of this machine's architecture.
 pub(crate) fn go_arch() -> &'static str {
     match std::env::consts::ARCH {
@@ -76,18 +78,11 @@ pub(crate) fn go_arch() -> &'static str {
     }
 }
 
-/// The program behind `make dist`.
+/// The program behind `make dist`. Tests check what it packs, not how small that gets.
 pub(crate) fn dist(out: &Path) -> Command {
     let mut dist = Command::new(programs().join("dist"));
-    dist.arg("--out").arg(out);
+    dist.args(["--gzip-level=1", "--out"])
+        .arg(out)
+        .timeout(PATIENCE);
     dist
-}
-
-pub(crate) fn done(command: &mut Command) {
-    let output = command.output().expect("a program that can be started");
-    assert!(
-        output.status.success(),
-        "{command:?}: {}",
-        text(&output.stderr)
-    );
 }

@@ -1,85 +1,136 @@
 //! A real single-member etcd of any version on loopback, with the command-line tools of that
 //! version.
 
-use std::net::TcpListener;
+use std::fs::{self, File};
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::{text, tool};
+use assert_cmd::assert::Assert;
+use rustix::process::{Pid, Signal, kill_process};
+use tempfile::TempDir;
 
-/// Timeout for etcd to become healthy.
-const START: Duration = Duration::from_secs(30);
+use crate::run::PATIENCE;
+use crate::{Outcome as _, quote, tool};
+
+const POLL: Duration = Duration::from_millis(20);
+/// Keys in one transaction. etcd allows 128.
+const TRANSACTION: usize = 100;
 
 /// A running etcd, killed when dropped.
 pub struct Etcd {
     version: String,
-    endpoint: String,
+    address: Address,
     child: Child,
-    folder: tempfile::TempDir,
+    folder: TempDir,
+}
+
+/// A loopback address that no other test uses, so that etcd's usual ports are free on it.
+struct Address {
+    client_url: String,
+    peer_url: String,
+    /// The address is made from this port, which nobody else gets while it is open.
+    _claim: TcpListener,
+}
+
+impl Address {
+    fn claim() -> Self {
+        let claim = TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let [high, low] = claim.local_addr().expect("a port").port().to_be_bytes();
+        let address = Ipv4Addr::new(127, 1, high, low);
+
+        Self {
+            client_url: format!("http://{address}:2379"),
+            peer_url: format!("http://{address}:2380"),
+            _claim: claim,
+        }
+    }
+
+    /// The flags that etcd and a restore must agree on.
+    fn member_flags(&self) -> [String; 4] {
+        [
+            "--name=one".to_owned(),
+            "--data-dir=data".to_owned(),
+            format!("--initial-cluster=one={}", self.peer_url),
+            format!("--initial-advertise-peer-urls={}", self.peer_url),
+        ]
+    }
 }
 
 impl Etcd {
     /// Starts the downloaded etcd of this version (`3.4`, `3.5`) with additional arguments.
     pub fn start(version: &str, arguments: &[&str]) -> Self {
-        // Another process may take a free port before etcd binds it, so try again.
-        for _ in 0..5 {
-            let folder = tempfile::tempdir().expect("a folder");
-            let [client, peer] = free_ports();
-            let [client, peer] = [client, peer].map(|port| format!("http://127.0.0.1:{port}"));
-            let log = std::fs::File::create(folder.path().join("log")).expect("a log");
-            let child = Command::new("setpriv")
-                .args(["--pdeathsig", "KILL", "--"])
-                .arg(tool(&format!("etcd-{version}/etcd")))
-                .args(["--name", "one", "--logger", "zap"])
-                .arg("--data-dir")
-                .arg(folder.path().join("data"))
-                .args(["--listen-client-urls", &client])
-                .args(["--advertise-client-urls", &client])
-                .args(["--listen-peer-urls", &peer])
-                .args(["--initial-advertise-peer-urls", &peer])
-                .args(["--initial-cluster", &format!("one={peer}")])
-                .args(arguments)
-                .stdin(Stdio::null())
-                .stdout(Stdio::null())
-                .stderr(log)
-                .spawn()
-                .expect("etcd");
-            let mut etcd = Self {
-                version: version.to_owned(),
-                endpoint: client,
-                child,
-                folder,
-            };
-            if etcd.answers() {
-                return etcd;
-            }
-            let log = std::fs::read_to_string(etcd.path("log")).expect("the log");
-            assert!(
-                log.contains("address already in use"),
-                "etcd {version}: {log}"
-            );
-        }
-        panic!("no free port for etcd");
+        let folder = tempfile::tempdir().expect("a folder");
+        Self::start_in(folder, Address::claim(), version, arguments)
     }
 
-    fn answers(&mut self) -> bool {
-        let until = Instant::now() + START;
-        while Instant::now() < until {
-            if self.try_ctl(&["endpoint", "health"]).status.success() {
-                return true;
+    /// Restores a snapshot with the official tool of this version, and starts etcd with the result.
+    pub fn restored(version: &str, snapshot: &Path) -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
+        let address = Address::claim();
+        snapshot_tool(version)
+            .arg("restore")
+            .arg(snapshot)
+            .args(address.member_flags())
+            .current_dir(&folder)
+            .assert()
+            .success();
+
+        Self::start_in(folder, address, version, &[])
+    }
+
+    fn start_in(folder: TempDir, address: Address, version: &str, arguments: &[&str]) -> Self {
+        let child = Command::new("setpriv")
+            .args(["--pdeathsig", "KILL", "--"])
+            .arg(tool(&format!("etcd-{version}/etcd")))
+            .args(address.member_flags())
+            .args(["--listen-client-urls", &address.client_url])
+            .args(["--advertise-client-urls", &address.client_url])
+            .args(["--listen-peer-urls", &address.peer_url])
+            .arg("--logger=zap")
+            .args(arguments)
+            .current_dir(&folder)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(File::create(folder.path().join("log")).expect("a log"))
+            .spawn()
+            .expect("etcd");
+
+        let mut etcd = Self {
+            version: version.to_owned(),
+            address,
+            child,
+            folder,
+        };
+        etcd.wait_until_ready();
+        etcd
+    }
+
+    /// Reads the log, because a client that comes too early pauses for a second.
+    fn wait_until_ready(&mut self) {
+        let deadline = Instant::now() + PATIENCE;
+        loop {
+            let log = fs::read_to_string(self.path("log")).expect("the log");
+            if log.contains("serving client traffic") {
+                return;
             }
-            if self.child.try_wait().expect("etcd").is_some() {
-                return false;
-            }
-            std::thread::sleep(Duration::from_millis(100));
+            assert!(
+                self.is_running() && Instant::now() < deadline,
+                "etcd {} did not start: {log}",
+                self.version
+            );
+            std::thread::sleep(POLL);
         }
-        false
+    }
+
+    fn is_running(&mut self) -> bool {
+        self.child.try_wait().expect("a status").is_none()
     }
 
     /// Client URL.
     pub fn endpoint(&self) -> &str {
-        &self.endpoint
+        &self.address.client_url
     }
 
     /// Path of a file in the temporary directory.
@@ -87,75 +138,64 @@ impl Etcd {
         self.folder.path().join(name)
     }
 
-    /// Runs etcdctl without checking its exit status.
-    pub fn try_ctl(&self, arguments: &[&str]) -> Output {
-        Command::new(tool(&format!("etcd-{}/etcdctl", self.version)))
+    /// Runs a script in the temporary directory. Its `etcdctl` has this version and talks to this etcd.
+    #[must_use]
+    pub fn run(&self, script: &str) -> Assert {
+        let tools = tool(&format!("etcd-{}", self.version));
+        assert_cmd::Command::new("/bin/bash")
+            .args(["--norc", "-o", "pipefail", "-ec", script])
+            .current_dir(&self.folder)
+            .env_clear()
+            .env("PATH", format!("{}:/usr/bin:/bin", tools.display()))
             .env("ETCDCTL_API", "3")
-            .args(["--endpoints", &self.endpoint])
-            .args(arguments)
-            .stdin(Stdio::null())
-            .output()
-            .expect("etcdctl")
+            .env("ETCDCTL_ENDPOINTS", self.endpoint())
+            .env("ETCDCTL_DIAL_TIMEOUT", "2m")
+            .env("ETCDCTL_COMMAND_TIMEOUT", "2m")
+            .timeout(PATIENCE)
+            .assert()
+            .append_context("command", script.to_owned())
     }
 
     /// Runs etcdctl and returns its stdout. Panics if it fails.
     pub fn ctl(&self, arguments: &[&str]) -> String {
-        let output = self.try_ctl(arguments);
-        assert!(
-            output.status.success(),
-            "{arguments:?}: {}",
-            text(&output.stderr)
-        );
-        text(&output.stdout)
+        let words: Vec<String> = arguments.iter().copied().map(quote).collect();
+        self.run(&format!("etcdctl {}", words.join(" ")))
+            .success()
+            .stdout_text()
     }
 
-    /// Puts many keys, 100 per transaction.
+    /// Puts many keys, in few transactions.
     pub fn put_all(&self, pairs: impl IntoIterator<Item = (String, String)>) {
-        let pairs: Vec<_> = pairs.into_iter().collect();
-        for batch in pairs.chunks(100) {
-            let puts: String = batch
-                .iter()
-                .map(|(key, value)| format!("put {key} \"{value}\"\n"))
-                .collect();
-            self.txn(&format!("\n{puts}\n\n"));
-        }
-    }
+        let puts: Vec<String> = pairs
+            .into_iter()
+            .map(|(key, value)| format!("put {key} \"{value}\"\n"))
+            .collect();
 
-    fn txn(&self, script: &str) {
-        use std::io::Write;
-        let mut child = Command::new(tool(&format!("etcd-{}/etcdctl", self.version)))
-            .env("ETCDCTL_API", "3")
-            .args(["--endpoints", &self.endpoint, "txn"])
-            .stdin(Stdio::piped())
-            .stdout(Stdio::null())
-            .stderr(Stdio::piped())
-            .spawn()
-            .expect("etcdctl");
-        let mut stdin = child.stdin.take().expect("stdin");
-        stdin.write_all(script.as_bytes()).expect("a transaction");
-        drop(stdin);
-        let output = child.wait_with_output().expect("etcdctl");
-        assert!(output.status.success(), "{}", text(&output.stderr));
+        for batch in puts.chunks(TRANSACTION) {
+            let transaction = format!("\n{}\n\n", batch.concat());
+            fs::write(self.path("transaction"), transaction).expect("a written transaction");
+            self.run("etcdctl txn < transaction").success();
+        }
     }
 
     /// Saves a snapshot in the temporary directory.
     pub fn save(&self, name: &str) -> PathBuf {
-        let path = self.path(name);
-        self.ctl(&["snapshot", "save", &path.display().to_string()]);
-        path
+        self.ctl(&["snapshot", "save", name]);
+        self.path(name)
     }
 
     /// Stops etcd and copies its database file, as it would be found on the disk of a dead node.
     pub fn stop_and_copy(&mut self, name: &str) -> PathBuf {
         // SIGTERM lets etcd write pending changes to the database before it exits.
-        let asked = Command::new("kill")
-            .arg(self.child.id().to_string())
-            .status()
-            .expect("kill");
-        assert!(asked.success());
-        self.child.wait().expect("etcd's end");
+        kill_process(Pid::from_child(&self.child), Signal::TERM).expect("a sent signal");
+        let deadline = Instant::now() + PATIENCE;
+        while self.is_running() {
+            assert!(Instant::now() < deadline, "etcd does not stop");
+            std::thread::sleep(POLL);
+        }
+
         let path = self.path(name);
-        std::fs::copy(self.path("data/member/snap/db"), &path).expect("a copy");
+        fs::copy(self.path("data/member/snap/db"), &path).expect("a copy");
         path
     }
 }
@@ -167,24 +207,17 @@ impl Drop for Etcd {
     }
 }
 
-/// Status of a snapshot as JSON, printed by the official tool of this version.
-pub fn official_status(version: &str, snapshot: &Path) -> String {
-    let program = if version == "3.4" {
-        "etcdctl"
-    } else {
-        "etcdutl"
+/// `etcdutl snapshot` of this version. In 3.4, it is still part of etcdctl.
+pub fn snapshot_tool(version: &str) -> assert_cmd::Command {
+    let program = match version {
+        "3.4" => "etcdctl",
+        _ => "etcdutl",
     };
-    let output = Command::new(tool(&format!("etcd-{version}/{program}")))
-        .env("ETCDCTL_API", "3")
-        .args(["snapshot", "status", "-w", "json"])
-        .arg(snapshot)
-        .output()
-        .expect(program);
-    assert!(output.status.success(), "{}", text(&output.stderr));
-    text(&output.stdout)
-}
 
-fn free_ports() -> [u16; 2] {
-    let bind = || TcpListener::bind("127.0.0.1:0").expect("a free port");
-    [bind(), bind()].map(|listener| listener.local_addr().expect("an address").port())
+    let mut command = assert_cmd::Command::new(tool(&format!("etcd-{version}/{program}")));
+    command
+        .arg("snapshot")
+        .env("ETCDCTL_API", "3")
+        .timeout(PATIENCE);
+    command
 }

@@ -1,9 +1,11 @@
 //! The container image with the built suite, as `make image` writes it, and the manifests of a release.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use crate::dist::{dist, done, go_arch};
+use assert_cmd::Command;
+
+use crate::dist::{dist, go_arch};
+use crate::run::PATIENCE;
 use crate::{programs, repository};
 
 /// Writes the image into `folder`, and returns the directory with its OCI layout.
@@ -12,15 +14,19 @@ use crate::{programs, repository};
 /// The image cannot be written.
 pub fn write_image(folder: &Path) -> PathBuf {
     let root = folder.join("root");
-    done(
-        Command::new(repository().join("image/rootfs"))
-            .arg(programs().join("etcdbackup"))
-            .arg(&root),
-    );
+    Command::new(repository().join("image/rootfs"))
+        .arg(programs().join("etcdbackup"))
+        .arg(&root)
+        .timeout(PATIENCE)
+        .assert()
+        .success();
+
     let out = folder.join("dist");
-    let root = format!("{}={}", go_arch(), root.display());
-    // The image's content is tested, not its size.
-    done(dist(&out).args(["image", "--gzip-level=1", "--root", &root]));
+    dist(&out)
+        .args(["image", "--root"])
+        .arg(format!("{}={}", go_arch(), root.display()))
+        .assert()
+        .success();
     out.join("image")
 }
 
@@ -30,6 +36,6 @@ pub fn write_image(folder: &Path) -> PathBuf {
 /// There is no image, or the manifests cannot be written.
 pub fn write_manifests(folder: &Path) -> PathBuf {
     let out = folder.join("dist");
-    done(dist(&out).arg("kubernetes"));
+    dist(&out).arg("kubernetes").assert().success();
     out.join("manifests")
 }

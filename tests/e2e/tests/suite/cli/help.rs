@@ -1,183 +1,196 @@
 //! Help screens start with examples, fit a terminal and contain only commands that work.
 
-use e2e::golden::compare;
-use e2e::{World, repository, text};
+use std::fs;
 
-use crate::support::{code, ok, serving};
+use e2e::golden::compare;
+use e2e::kubernetes::fixture;
+use e2e::prelude::*;
+use e2e::{quote, repository};
+
+use crate::support::serving;
 
 /// Programs and subcommands. The examples of one screen use the results of earlier ones.
-const SCREENS: [&[&str]; 10] = [
-    &["talosctl-snapshot-take"],
-    &["talosctl-snapshot-push"],
-    &["talosctl-snapshot-pull"],
-    &["kubectl-etcdbackup"],
-    &["kubectl-etcdbackup", "now"],
-    &["kubectl-etcdbackup", "verify"],
-    &["kubectl-etcdbackup", "status"],
-    &["kubectl-etcdbackup", "list"],
-    &["kubectl-etcdbackup", "prune"],
-    &["kubectl-etcdbackup", "copy"],
+const BACKUP_SCREENS: [&str; 10] = [
+    "talosctl-snapshot-take",
+    "talosctl-snapshot-push",
+    "talosctl-snapshot-pull",
+    "kubectl-etcdbackup",
+    "kubectl-etcdbackup now",
+    "kubectl-etcdbackup verify",
+    "kubectl-etcdbackup status",
+    "kubectl-etcdbackup list",
+    "kubectl-etcdbackup prune",
+    "kubectl-etcdbackup copy",
 ];
 
 /// Screens whose examples need the objects or files of a real cluster.
-const INSPECTOR: [&[&str]; 19] = [
-    &["kubectl-etcdbackup", "restore"],
-    &["kubectl-etcdbackup", "wake"],
-    &["kubectl-etcdbackup", "open"],
-    &["kubectl-etcdbackup", "completion"],
-    &["kubectl-etcdbackup", "link"],
-    &["talosctl-snapshot-inspect"],
-    &["talosctl-snapshot-inspect", "status"],
-    &["talosctl-snapshot-inspect", "check"],
-    &["talosctl-snapshot-inspect", "drill"],
-    &["talosctl-snapshot-inspect", "diff"],
-    &["talosctl-snapshot-inspect", "keys"],
-    &["talosctl-recover-check"],
-    &["talosctl-recover-guide"],
-    &["kubectl-etcdbackup", "configs"],
-    &["kubectl-etcdbackup", "configs", "save"],
-    &["kubectl-etcdbackup", "configs", "list"],
-    &["kubectl-etcdbackup", "configs", "get"],
-    &["talosctl-recover-wipe"],
-    &["talosctl-recover-bootstrap"],
+const CLUSTER_SCREENS: [&str; 19] = [
+    "kubectl-etcdbackup restore",
+    "kubectl-etcdbackup wake",
+    "kubectl-etcdbackup open",
+    "kubectl-etcdbackup completion",
+    "kubectl-etcdbackup link",
+    "talosctl-snapshot-inspect",
+    "talosctl-snapshot-inspect status",
+    "talosctl-snapshot-inspect check",
+    "talosctl-snapshot-inspect drill",
+    "talosctl-snapshot-inspect diff",
+    "talosctl-snapshot-inspect keys",
+    "talosctl-recover-check",
+    "talosctl-recover-guide",
+    "kubectl-etcdbackup configs",
+    "kubectl-etcdbackup configs save",
+    "kubectl-etcdbackup configs list",
+    "kubectl-etcdbackup configs get",
+    "talosctl-recover-wipe",
+    "talosctl-recover-bootstrap",
 ];
 
-fn help(screen: &[&str], flag: &str) -> String {
-    let world = serving();
-    let shown = world.ours(screen[0], &[&screen[1..], &[flag]].concat());
-    ok(&shown);
-    text(&shown.stdout)
+/// Precedes the command that a screen suggests next.
+const THEN: &str = "Then: ";
+
+fn short_help(world: &World, screen: &str) -> String {
+    world.run(&format!("{screen} -h")).success().stdout_text()
+}
+
+/// The first paragraph of a screen, with one pipeline on each line.
+fn example_lines(world: &World, screen: &str) -> Vec<String> {
+    short_help(world, screen)
+        .lines()
+        .skip(1)
+        .take_while(|line| !line.is_empty())
+        .map(str::trim)
+        .collect::<Vec<_>>()
+        .join("\n")
+        .replace("|\n", "| ")
+        .lines()
+        .map(str::to_owned)
+        .collect()
+}
+
+fn examples_in(world: &World, screen: &str) -> Vec<String> {
+    example_lines(world, screen)
+        .iter()
+        .map(|line| line.trim_start_matches(THEN).to_owned())
+        .collect()
+}
+
+/// The examples of a screen, one pipeline each, and the suggested next command.
+pub(crate) fn examples(screen: &[&str]) -> Vec<String> {
+    examples_in(&serving(), &screen.join(" "))
+}
+
+/// Runs the examples of these screens after `adapt` has fitted their names to this world.
+fn run_examples(world: &World, screens: &[&str], adapt: impl Fn(&str) -> String) {
+    let foreign = ["talosctl ", "kubectl apply", "print it"];
+    let examples: Vec<String> = screens
+        .iter()
+        .flat_map(|screen| examples_in(world, screen))
+        .filter(|example| !foreign.iter().any(|start| example.starts_with(start)))
+        .filter(|example| !example.contains("-recover-"))
+        .collect();
+    assert!(examples.len() >= screens.len(), "{examples:?}");
+
+    for example in examples {
+        // The two snapshots differ.
+        let code = if example.contains("diff ") { 1 } else { 0 };
+        world.run(&adapt(&example)).code(code);
+    }
+}
+
+fn become_admin(world: &World) {
+    let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
+    admin.write(&world.path("talosconfig")).unwrap();
 }
 
 #[test]
 fn short_help_fits_a_screen_and_begins_with_examples() {
-    for screen in SCREENS.iter().chain(&INSPECTOR) {
-        let shown = help(screen, "-h");
-        let name = screen.join(" ");
-        assert!(shown.starts_with("Examples:\n  "), "{name}: {shown}");
-        assert!(shown.contains("\nThen: "), "{name}: {shown}");
+    let world = serving();
+
+    for screen in BACKUP_SCREENS.into_iter().chain(CLUSTER_SCREENS) {
+        let shown = short_help(&world, screen);
+
+        assert!(shown.starts_with("Examples:\n  "), "{screen}: {shown}");
+        assert!(shown.contains("\nThen: "), "{screen}: {shown}");
         assert!(
             shown.lines().count() <= 24,
-            "{name} has {} lines:\n{shown}",
-            shown.lines().count()
+            "{screen} is too long:\n{shown}"
         );
-        let widest = shown
-            .lines()
-            .map(|line| line.chars().count())
-            .max()
-            .unwrap();
-        assert!(widest <= 80, "{name} is {widest} wide:\n{shown}");
-        compare(&format!("help/{}.txt", screen.join("-")), &shown);
+        for line in shown.lines() {
+            assert!(line.chars().count() <= 80, "{screen} is too wide: {line}");
+        }
+        compare(&format!("help/{}.txt", screen.replace(' ', "-")), &shown);
     }
 }
 
 #[test]
 fn help_examples_run_as_printed() {
-    let cluster = crate::backup::in_cluster::installed_around(World::with_etcd());
+    let cluster = crate::backup::in_cluster::installed_around(World::serving(fixture("small")));
     let world = &cluster.world;
-    std::fs::copy(world.path("recipients.txt"), world.path("new.txt")).unwrap();
-    let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
-    admin.write(&world.path("talosconfig")).unwrap();
-    for screen in SCREENS {
-        let shown = help(screen, "-h");
-        let examples = shown.lines().skip(1).take_while(|line| !line.is_empty());
-        for example in examples {
-            // The next step may need more than this world has, so only check that the command
-            // exists.
-            let example = match example.strip_prefix("Then: ") {
+    fs::copy(world.path("recipients.txt"), world.path("new.txt")).unwrap();
+    become_admin(world);
+
+    for screen in BACKUP_SCREENS {
+        for line in example_lines(world, screen) {
+            // The next step may need more than this world has, so only check that it exists.
+            let example = match line.strip_prefix(THEN) {
                 Some(next) => format!("{next} --help"),
-                None => example.to_owned(),
+                None => line,
             };
-            let run = world.shell(&example);
-            assert!(run.status.success(), "{example}: {}", text(&run.stderr));
+            world.run(&example).success();
         }
     }
-}
-
-/// The examples of a screen, one pipeline each, and the suggested next command.
-pub(crate) fn examples(screen: &[&str]) -> Vec<String> {
-    let shown = help(screen, "-h");
-    let lines = shown.lines().skip(1).take_while(|line| !line.is_empty());
-    let joined = lines.map(str::trim).collect::<Vec<_>>().join("\n");
-    let joined = joined.replace("|\n", "| ");
-    let all = joined.lines();
-    all.map(|line| line.trim_start_matches("Then: ").to_owned())
-        .collect()
-}
-
-/// Runs the examples of these screens after `here` has adapted their names to this world.
-fn run_examples(world: &World, screens: &[&[&str]], here: impl Fn(&str) -> String) {
-    let mut seen = 0;
-    for example in screens.iter().flat_map(|screen| examples(screen)) {
-        let foreign = ["talosctl ", "kubectl apply", "print it"];
-        if foreign.iter().any(|start| example.starts_with(start)) || example.contains("-recover-") {
-            continue;
-        }
-        let run = world.shell(&here(&example));
-        // Exit code 1 is a result as well, for example a difference between two snapshots.
-        assert!(
-            matches!(code(&run), 0 | 1),
-            "{example}: {}",
-            text(&run.stderr)
-        );
-        assert!(
-            code(&run) == 0 || example.contains("diff "),
-            "{example}: {}",
-            text(&run.stderr)
-        );
-        seen += 1;
-    }
-    assert!(seen >= screens.len(), "{seen}");
 }
 
 /// Runs the examples against a snapshot of a real cluster, with object names that exist there.
 #[test]
 fn help_examples_of_inspect_run_as_printed() {
     let world = serving();
-    let fixture = |name: &str| repository().join("tests/fixtures").join(name);
     for (name, file) in [("after", "db"), ("before", "yesterday"), ("after", "today")] {
-        let snapshot = e2e::kubernetes::fixture(name);
-        std::fs::write(world.path(&format!("{file}.snapshot")), snapshot).unwrap();
+        fs::write(world.path(&format!("{file}.snapshot")), fixture(name)).unwrap();
     }
-    let config = std::fs::read_to_string(fixture("controlplane-v1alpha1.yaml")).unwrap();
-    std::fs::write(world.path("controlplane.yaml"), &config).unwrap();
-    std::fs::copy(fixture("secrets-bundle.yaml"), world.path("secrets.yaml")).unwrap();
+    let fixtures = repository().join("tests/fixtures");
+    let config = fs::read_to_string(fixtures.join("controlplane-v1alpha1.yaml")).unwrap();
+    fs::write(world.path("controlplane.yaml"), &config).unwrap();
+    fs::copy(
+        fixtures.join("secrets-bundle.yaml"),
+        world.path("secrets.yaml"),
+    )
+    .unwrap();
     world.talos.set_machine_config(0, &config);
-    let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
-    admin.write(&world.path("talosconfig")).unwrap();
-    let node = world.talos.address(0);
-    let screens: Vec<&[&str]> = INSPECTOR
+    become_admin(&world);
+
+    let screens: Vec<&str> = CLUSTER_SCREENS
         .into_iter()
-        .filter(|screen| screen[0] == "talosctl-snapshot-inspect")
+        .filter(|screen| screen.starts_with("talosctl-snapshot-inspect"))
         .collect();
     run_examples(&world, &screens, |example| {
-        // `drill` needs the matching version of etcd's tools. It has its own tests.
-        let drilled = example.replace(" drill db.snapshot", " status db.snapshot");
-        drilled.replace("10.0.0.2", &node)
+        example
+            // `drill` needs the matching version of etcd's tools. It has its own tests.
+            .replace(" drill db.snapshot", " status db.snapshot")
+            .replace("10.0.0.2", "$NODE1")
     });
 }
 
 #[test]
 fn help_examples_of_other_subcommands_run_as_printed() {
     let world = crate::backup::configs::world();
-    ok(&crate::support::backed_up(
-        &world,
-        &["s3://backups/prod"],
-        &[],
-    ));
-    std::fs::create_dir_all(world.path(".local/bin")).unwrap();
-    let fish = e2e::tool("fish/fish");
-    let screens: [&[&str]; 6] = [
-        &["kubectl-etcdbackup", "configs", "save"],
-        &["kubectl-etcdbackup", "configs"],
-        &["kubectl-etcdbackup", "configs", "list"],
-        &["kubectl-etcdbackup", "configs", "get"],
-        &["kubectl-etcdbackup", "completion"],
-        &["kubectl-etcdbackup", "link"],
+    world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --cluster-name prod")
+        .success();
+    fs::create_dir_all(world.path(".local/bin")).unwrap();
+
+    let screens = [
+        "kubectl-etcdbackup configs save",
+        "kubectl-etcdbackup configs",
+        "kubectl-etcdbackup configs list",
+        "kubectl-etcdbackup configs get",
+        "kubectl-etcdbackup completion",
+        "kubectl-etcdbackup link",
     ];
     run_examples(&world, &screens, |example| {
         let example = if example.ends_with("| source") {
-            format!("{} --no-config -c '{example}'", fish.display())
+            format!("$TOOLS/fish/fish --no-config -c {}", quote(example))
         } else {
             // Several examples write the same file.
             example.replace("-o cp-1.yaml", "-o cp-1.yaml --force")
@@ -189,37 +202,36 @@ fn help_examples_of_other_subcommands_run_as_printed() {
 /// The recovery tests run the examples that need a broken cluster. This test only checks that their
 /// commands and flags exist.
 #[test]
+#[ignore = "like docs::hints::every_named_command_exists_with_its_flags"]
 fn help_examples_of_recoveries_use_existing_flags() {
     let world = serving();
-    let mut seen = 0;
-    for screen in INSPECTOR {
-        let shown = help(screen, "-h");
-        let lines = shown.lines().skip(1).take_while(|line| !line.is_empty());
-        let lines: Vec<&str> = lines
-            .map(|line| line.trim_start_matches("Then: "))
-            .collect();
-        let joined = lines.join("\n").replace("|\n", "| ");
-        for part in joined.split(['\n', '|']) {
-            let part = part.split('>').next().unwrap_or_default().trim();
-            // Everything after `--` belongs to another program.
-            let part = part.split(" -- ").next().unwrap_or_default();
-            if !part.starts_with("talosctl-") && !part.starts_with("kubectl etcdbackup") {
-                continue;
-            }
-            let run = world.shell(&format!("{part} --help"));
-            assert!(run.status.success(), "{part}: {}", text(&run.stderr));
-            seen += 1;
-        }
+    let examples = CLUSTER_SCREENS
+        .map(|screen| examples_in(&world, screen))
+        .concat();
+
+    let commands: Vec<&str> = examples
+        .iter()
+        .flat_map(|example| example.split('|'))
+        .filter_map(|part| part.split('>').next())
+        // Everything after `--` belongs to another program.
+        .filter_map(|part| part.trim().split(" -- ").next())
+        .filter(|part| part.starts_with("talosctl-") || part.starts_with("kubectl etcdbackup"))
+        .collect();
+
+    assert!(commands.len() > 40, "{commands:?}");
+    for command in commands {
+        world.run(&format!("{command} --help")).success();
     }
-    assert!(seen > 40, "{seen}");
 }
 
 #[test]
 fn the_long_help_lists_exit_codes() {
-    for screen in SCREENS {
-        assert!(
-            help(screen, "--help").contains("Exit codes:\n"),
-            "{screen:?}"
-        );
+    let world = serving();
+
+    for screen in BACKUP_SCREENS {
+        world
+            .run(&format!("{screen} --help"))
+            .success()
+            .stdout(contains("Exit codes:\n"));
     }
 }

@@ -1,40 +1,44 @@
 //! Output in terminals of several widths, with and without colour, and in a pipe.
 
 use e2e::golden::{compare, filtered};
+use e2e::prelude::*;
 use e2e::terminal::{Seat, Terminal};
-use e2e::{BUCKET, World, text};
 
-use crate::support::{ok, serving};
+use crate::support::serving;
 
 const WIDTHS: [u16; 3] = [60, 80, 120];
 /// A fixed clock keeps ages constant.
 const CLOCK: (&str, &str) = ("ETCDBACKUP_TEST_CLOCK", "2024-03-01T12:00:00Z");
-
 const PLAIN: [(&str, &str); 2] = [CLOCK, ("NO_COLOR", "1")];
 
-/// Name of a screen, its program, and the arguments.
-type Screen = (&'static str, &'static str, &'static [&'static str]);
+struct Screen {
+    /// Start of the names of its goldens.
+    name: &'static str,
+    command: &'static str,
+    has_colour: bool,
+}
 
-const SCREENS: [Screen; 4] = [
-    ("list", "kubectl-etcdbackup", &["list", "s3://backups/prod"]),
-    ("help", "talosctl-snapshot-push", &["-h"]),
-    (
-        "check",
-        "talosctl-snapshot-inspect",
-        &["check", "db.snapshot"],
-    ),
-    (
-        "refused",
-        "talosctl-snapshot-pull",
-        &[
-            "file:///nowhere/at/all/in/this/world",
-            "-i",
-            "key.txt",
-            "-o",
-            "back",
-        ],
-    ),
-];
+const LIST: Screen = Screen {
+    name: "list",
+    command: "kubectl-etcdbackup list s3://backups/prod",
+    has_colour: true,
+};
+const HELP: Screen = Screen {
+    name: "help",
+    command: "talosctl-snapshot-push -h",
+    has_colour: true,
+};
+const CHECK: Screen = Screen {
+    name: "check",
+    command: "talosctl-snapshot-inspect check db.snapshot",
+    has_colour: false,
+};
+const REFUSED: Screen = Screen {
+    name: "refused",
+    command: "talosctl-snapshot-pull file:///nowhere/at/all/in/this/world -i key.txt -o back",
+    has_colour: true,
+};
+const SCREENS: [Screen; 4] = [LIST, HELP, CHECK, REFUSED];
 
 /// Creates a world with wide and long names, and one with a control character.
 fn world() -> World {
@@ -55,13 +59,15 @@ fn world() -> World {
     world
 }
 
-fn at(world: &World, screen: Screen, columns: u16, variables: &[(&str, &str)]) -> Terminal {
-    let (_, program, words) = screen;
+/// The terminal after the command has ended in it.
+fn after(world: &World, command: &str, columns: u16, variables: &[(&str, &str)]) -> Terminal {
+    let words: Vec<&str> = command.split(' ').collect();
     let seat = Seat {
         columns: Some(columns),
         variables,
     };
-    let mut terminal = Terminal::at(world, program, words, seat);
+
+    let mut terminal = Terminal::at(world, words[0], &words[1..], seat);
     terminal.wait();
     terminal
 }
@@ -69,54 +75,48 @@ fn at(world: &World, screen: Screen, columns: u16, variables: &[(&str, &str)]) -
 #[test]
 fn screens_match_the_goldens_at_each_width() {
     let world = world();
-    for screen in SCREENS {
+
+    for Screen { name, command, .. } in SCREENS {
         for columns in WIDTHS {
-            let terminal = at(&world, screen, columns, &PLAIN);
+            let terminal = after(&world, command, columns, &PLAIN);
+
             let written = terminal.written();
             assert!(!written.contains("\u{1b}["), "{written}");
-            let shown = filtered(&world, &terminal.rows());
-            compare(&format!("looks/{}-{columns}.txt", screen.0), &shown);
+            compare(
+                &format!("looks/{name}-{columns}.txt"),
+                &filtered(&world, &terminal.rows()),
+            );
         }
     }
 }
 
-/// More screens with long lines: a table, an error, and a hint with a command.
-const LONG: [Screen; 3] = [
-    (
-        "list-wide",
-        "kubectl-etcdbackup",
-        &["list", "s3://backups/prod", "-o", "wide"],
-    ),
-    (
-        "prune",
-        "kubectl-etcdbackup",
-        &["prune", "s3://backups/prod", "--delete"],
-    ),
-    (
-        "url",
-        "talosctl-recover-bootstrap",
-        &[
-            "--dry-run",
-            "--nodes=10.0.0.2",
-            "--talosconfig=talosconfig",
-            "s3://backups/prod",
-        ],
-    ),
-];
-
 #[test]
 fn nothing_breaks_inside_a_word() {
     let world = world();
-    for screen in SCREENS.into_iter().chain(LONG) {
-        let words = |columns| {
-            let shown = at(&world, screen, columns, &PLAIN).rows();
+    let words = |command, columns| {
+        let mut words: Vec<String> = after(&world, command, columns, &PLAIN)
+            .rows()
             // A long command continues behind a backslash. In a sentence, it stands between backticks.
-            let shown = shown.replace(['\\', '`'], " ");
-            let mut words: Vec<String> = shown.split_whitespace().map(str::to_owned).collect();
-            words.sort();
-            words
-        };
-        assert_eq!(words(80), words(250), "{}", screen.0);
+            .replace(['\\', '`'], " ")
+            .split_whitespace()
+            .map(str::to_owned)
+            .collect();
+        words.sort();
+        words
+    };
+    // A table, an error, and a hint with a command.
+    let with_long_lines = [
+        "kubectl-etcdbackup list s3://backups/prod -o wide",
+        "kubectl-etcdbackup prune s3://backups/prod --delete",
+        "talosctl-recover-bootstrap --dry-run --nodes=10.0.0.2 --talosconfig=talosconfig s3://backups/prod",
+    ];
+
+    for command in SCREENS
+        .iter()
+        .map(|screen| screen.command)
+        .chain(with_long_lines)
+    {
+        assert_eq!(words(command, 80), words(command, 250), "{command}");
     }
 }
 
@@ -124,17 +124,14 @@ fn nothing_breaks_inside_a_word() {
 #[test]
 fn colour_changes_no_text() {
     let world = world();
+
     for screen in SCREENS {
-        let plain = at(&world, screen, 80, &PLAIN);
-        let coloured = at(&world, screen, 80, &[CLOCK]);
-        assert_eq!(plain.rows(), coloured.rows(), "{}", screen.0);
-        let codes = coloured.written().contains("\u{1b}[");
-        assert_eq!(
-            codes,
-            ["list", "help", "refused"].contains(&screen.0),
-            "{}",
-            screen.0
-        );
+        let plain = after(&world, screen.command, 80, &PLAIN);
+        let coloured = after(&world, screen.command, 80, &[CLOCK]);
+
+        assert_eq!(plain.rows(), coloured.rows(), "{}", screen.name);
+        let has_colour = coloured.written().contains("\u{1b}[");
+        assert_eq!(has_colour, screen.has_colour, "{}", screen.name);
     }
 }
 
@@ -142,12 +139,16 @@ fn colour_changes_no_text() {
 #[test]
 fn output_to_a_pipe_is_neither_wrapped_nor_coloured() {
     let world = world();
-    for (name, program, words) in &SCREENS[..3] {
-        let mut command = world.command(e2e::programs().join(program));
-        let output = command.args(*words).env(CLOCK.0, CLOCK.1).output().unwrap();
-        ok(&output);
-        let shown = text(&output.stdout);
-        assert!(!shown.contains('\u{1b}'), "{name}: {shown}");
+
+    for Screen { name, command, .. } in [LIST, HELP, CHECK] {
+        let shown = world
+            .script(command)
+            .envs([CLOCK])
+            .assert()
+            .success()
+            .stdout(contains("\u{1b}").not())
+            .stdout_text();
+
         compare(&format!("looks/{name}-pipe.txt"), &filtered(&world, &shown));
     }
 }

@@ -1,135 +1,111 @@
 //! Behaviour that scripts and users rely on: streams, exit codes, log levels and colours.
 
-use std::process::Stdio;
-
-use e2e::{BUCKET, World, text};
+use e2e::prelude::*;
+use serde_json::Value;
 use talos_sim::Fault;
 
-use crate::support::{code, ok, refused, serving};
+use crate::support::{SIZE, sample, serving};
 
-/// A pipe whose reading end is closed.
-fn closed_pipe() -> Stdio {
-    let (reader, writer) = std::io::pipe().unwrap();
-    drop(reader);
-    writer.into()
+/// Runs a command whose stdout is a pipe to a program that has already ended.
+fn to_closed_pipe(world: &World, command: &str) -> Assert {
+    world.run(&format!("exec > >(true); wait $!; {command}"))
 }
 
-fn to_closed_pipe(world: &World, program: &str, arguments: &[&str]) -> std::process::Output {
-    let mut run = world.command(e2e::programs().join(program));
-    run.args(arguments)
-        .stdout(closed_pipe())
-        .stderr(Stdio::piped());
-    let child = run.spawn().unwrap();
-    child.wait_with_output().unwrap()
+/// Parses every line of stderr.
+fn json_log(run: &Assert) -> Vec<Value> {
+    run.stderr_text()
+        .lines()
+        .map(|line| serde_json::from_str(line).expect(line))
+        .collect()
 }
 
 #[test]
 fn a_shell_can_capture_the_url_of_a_backup() {
     let world = serving();
-    let kept = world
-        .command("sh")
-        .args([
-            "-ec",
-            "key=$(kubectl etcdbackup now --direct s3://backups/prod -R recipients.txt -o name)
-            talosctl-snapshot-pull \"$key\" -i key.txt -o back
-            echo \"<$key>\"",
-        ])
-        .output()
-        .unwrap();
-    ok(&kept);
+    let script = r#"key=$(kubectl etcdbackup now --direct s3://backups/prod -R recipients.txt -o name)
+        talosctl-snapshot-pull "$key" -i key.txt -o back
+        echo "<$key>""#;
+
+    let captured = world.command("sh").args(["-ec", script]).assert().success();
+
     let key = &world.s3.keys(BUCKET, "prod")[0];
-    assert_eq!(text(&kept.stdout), format!("<s3://{BUCKET}/{key}>\n"));
+    captured.stdout(format!("<s3://{BUCKET}/{key}>\n"));
 }
 
 #[test]
 fn a_closed_stdout_fails_for_snapshots_but_not_for_listings() {
     let world = serving();
-    ok(&world.ours(
-        "kubectl-etcdbackup",
-        &[
-            "now",
-            "--direct",
-            "s3://backups/prod",
-            "-R",
-            "recipients.txt",
-        ],
-    ));
+    world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt")
+        .success();
+
     for format in ["table", "wide", "json", "yaml", "name"] {
-        let list = to_closed_pipe(
+        to_closed_pipe(
             &world,
-            "kubectl-etcdbackup",
-            &["list", "s3://backups/prod", "-o", format],
-        );
-        assert_eq!(
-            (code(&list), text(&list.stderr).as_str()),
-            (0, ""),
-            "{format}"
-        );
+            &format!("kubectl-etcdbackup list s3://backups/prod -o {format}"),
+        )
+        .success()
+        .stderr("");
     }
-    let stale = to_closed_pipe(
+    to_closed_pipe(
         &world,
-        "kubectl-etcdbackup",
-        &["list", "s3://backups/prod", "--max-age", "0s"],
-    );
-    assert_eq!(code(&stale), 1);
+        "kubectl-etcdbackup list s3://backups/prod --max-age 0s",
+    )
+    .code(1);
+
     // Without an error: the next program has already printed the cause.
-    let stopped = "stopped, because the next program in the pipe has ended\n";
-    let take = to_closed_pipe(&world, "talosctl-snapshot-take", &[]);
-    assert_eq!(code(&take), 74);
-    assert!(text(&take.stderr).ends_with(stopped));
-    let pull = to_closed_pipe(
-        &world,
-        "talosctl-snapshot-pull",
-        &["s3://backups/prod", "-i", "key.txt"],
-    );
-    assert_eq!(code(&pull), 74);
-    assert!(text(&pull.stderr).ends_with(stopped));
+    for command in [
+        "talosctl-snapshot-take",
+        "talosctl-snapshot-pull s3://backups/prod -i key.txt",
+    ] {
+        to_closed_pipe(&world, command).code(74).stderr(ends_with(
+            "stopped, because the next program in the pipe has ended\n",
+        ));
+    }
+
     // The backup is stored, but its URL could not be printed.
-    let now = [
-        "now",
-        "--direct",
-        "s3://backups/named",
-        "-R",
-        "recipients.txt",
-    ];
-    let now = to_closed_pipe(&world, "kubectl-etcdbackup", &now);
-    refused(&now, 74, "stdout");
-    assert!(
-        text(&now.stderr).contains("backup stored: "),
-        "{}",
-        text(&now.stderr)
-    );
+    to_closed_pipe(
+        &world,
+        "kubectl-etcdbackup now --direct s3://backups/named -R recipients.txt",
+    )
+    .refused(74, "stdout")
+    .stderr(contains("backup stored: "));
 }
 
 #[test]
 fn quiet_hides_success_but_not_failure() {
     let world = serving();
-    let take = world.ours("talosctl-snapshot-take", &["-q", "-o", "db"]);
-    ok(&take);
-    assert_eq!(text(&take.stderr), "");
-    refused(
-        &world.ours("talosctl-snapshot-take", &["-q", "-o", "db"]),
-        74,
-        "exists",
-    );
+
+    world
+        .run("talosctl-snapshot-take -q -o db")
+        .success()
+        .stderr("");
+    world
+        .run("talosctl-snapshot-take -q -o db")
+        .refused(74, "exists");
 }
 
 #[test]
 fn each_verbosity_level_shows_more() {
     let world = serving();
-    let length = |level: &[&str]| {
-        let take = world.ours(
-            "talosctl-snapshot-take",
-            &[level, &["--force", "-o", "db"]].concat(),
-        );
-        ok(&take);
-        text(&take.stderr).lines().count()
+    let lines_with = |flags: &str| {
+        world
+            .run(&format!("talosctl-snapshot-take {flags} --force -o db"))
+            .success()
+            .stderr_text()
+            .lines()
+            // Only a slow transfer has these.
+            .filter(|line| !line.contains("taking a snapshot from node"))
+            .count()
     };
-    let (none, two) = (length(&[]), length(&["-vv"]));
-    assert!(none < two, "{none} lines, {two} at -vv");
-    assert_eq!(length(&["-v=6"]), two);
-    assert_eq!(length(&["-v", "-v"]), two);
-    assert_eq!(length(&["-v=0"]), none);
+
+    let normal = lines_with("");
+    let debug = lines_with("-vv");
+
+    assert!(normal < debug, "{normal} lines, {debug} at -vv");
+    assert_eq!(lines_with("-v=6"), debug);
+    assert_eq!(lines_with("-v -v"), debug);
+    assert_eq!(lines_with("-v=0"), normal);
 }
 
 #[test]
@@ -137,87 +113,60 @@ fn json_logs_have_json_on_every_line() {
     let world = serving();
     world.talos.inject(0, Fault::CutWithOk(2048)).unwrap();
     world.talos.inject(1, Fault::CutWithOk(2048)).unwrap();
-    let lines = |arguments: &[&str]| -> (i32, Vec<serde_json::Value>) {
-        let run = world
-            .command(e2e::programs().join("kubectl-etcdbackup"))
-            .args(arguments)
-            .env("ETCDBACKUP_LOG_FORMAT", "json")
-            .output()
-            .unwrap();
-        let stderr = text(&run.stderr);
-        let parse =
-            |line| serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-        (code(&run), stderr.lines().map(parse).collect())
-    };
-    let now = [
-        "now",
-        "--direct",
-        "s3://backups/prod",
-        "-R",
-        "recipients.txt",
-        "-vv",
-    ];
-    let (exit, log) = lines(&now);
-    assert_eq!(exit, 0);
-    let levels: Vec<&str> = log
-        .iter()
-        .map(|line| line["level"].as_str().unwrap())
-        .collect();
-    assert!(
-        levels.contains(&"WARN") && levels.contains(&"INFO") && levels.contains(&"DEBUG"),
-        "{levels:?}"
-    );
-    let (exit, log) = lines(&["list", "s3://absent/prod"]);
+    let logged = |command: &str| world.run(&format!("ETCDBACKUP_LOG_FORMAT=json {command}"));
+
+    let now =
+        logged("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt -vv").success();
+    let log = json_log(&now);
+    assert!(log.iter().all(|line| line["level"].is_string()), "{log:?}");
+    for level in ["WARN", "INFO", "DEBUG"] {
+        assert!(
+            log.iter().any(|line| line["level"] == level),
+            "no {level}: {log:?}"
+        );
+    }
+
+    let log = json_log(&logged("kubectl-etcdbackup list s3://absent/prod").code(78));
     let fields = &log.last().unwrap()["fields"];
-    assert_eq!((exit, fields["exit"].as_i64()), (78, Some(78)));
+    assert_eq!(fields["exit"], 78);
     assert!(
         fields["message"].as_str().unwrap().contains("NoSuchBucket"),
         "{fields}"
     );
     assert!(fields["hint"].is_string());
+
     // Also for errors in the flags themselves.
-    let (exit, log) = lines(&["list", "--frobnicate"]);
-    assert_eq!((exit, log[0]["fields"]["exit"].as_i64()), (2, Some(2)));
+    let log = json_log(&logged("kubectl-etcdbackup list --frobnicate").code(2));
+    assert_eq!(log[0]["fields"]["exit"], 2);
 }
 
 #[test]
 fn colour_follows_the_terminal_and_the_usual_variables() {
     let world = serving();
-    const ESCAPE: char = '\u{1b}';
-    let piped = |variables: &[(&str, &str)]| {
-        let mut run = world.command("bash");
-        let output = run
-            .args(["-c", "talosctl-snapshot-take --talosconfig absent"])
-            .envs(variables.iter().copied())
-            .output()
-            .unwrap();
-        text(&output.stderr).contains(ESCAPE)
+    let colour = || contains("\u{1b}");
+    let take = "talosctl-snapshot-take --talosconfig absent";
+    let in_terminal = |variables: &str| {
+        world
+            .run(&format!(
+                "{variables} script -qec '{take} -o x' /dev/null </dev/null"
+            ))
+            .stdout(contains("error:"))
     };
-    let terminal = |variables: &[(&str, &str)]| {
-        let line = "script -qec 'talosctl-snapshot-take --talosconfig absent -o x' /dev/null";
-        let mut run = world.command("bash");
-        let output = run
-            .args(["-c", line])
-            .stdin(Stdio::null())
-            .env("TERM", "xterm")
-            .envs(variables.iter().copied())
-            .output()
-            .unwrap();
-        let shown = text(&output.stdout);
-        assert!(shown.contains("error:"), "{shown}");
-        shown.contains(ESCAPE)
-    };
-    assert!(!piped(&[]));
-    assert!(piped(&[("CLICOLOR_FORCE", "1")]));
-    assert!(terminal(&[]));
-    assert!(!terminal(&[("NO_COLOR", "1")]));
-    assert!(!terminal(&[("TERM", "dumb")]));
+
+    world.run(take).stderr(colour().not());
+    world
+        .run(&format!("CLICOLOR_FORCE=1 {take}"))
+        .stderr(colour());
+    in_terminal("TERM=xterm").stdout(colour());
+    in_terminal("TERM=xterm NO_COLOR=1").stdout(colour().not());
+    in_terminal("TERM=dumb").stdout(colour().not());
 }
 
 #[test]
 fn take_tries_another_member_only_before_the_first_byte() {
     let world = serving();
-    let length = talos_sim::sample::snapshot(crate::support::SIZE).len() as u64;
+    let taken = || std::fs::read(world.path("taken")).unwrap();
+
     // If the stream is not a snapshot or breaks early, nothing is written to stdout, so another
     // member can be used.
     for fault in [
@@ -225,33 +174,27 @@ fn take_tries_another_member_only_before_the_first_byte() {
         Fault::Reset(60_000),
         Fault::CutWithOk(0),
     ] {
-        world.talos.clear_faults().unwrap();
         world.talos.inject(0, fault.clone()).unwrap();
         world.talos.inject(1, fault).unwrap();
-        let taken = world.shell("talosctl-snapshot-take > taken");
-        ok(&taken);
-        assert_eq!(
-            std::fs::metadata(world.path("taken")).unwrap().len(),
-            length
-        );
+
+        world.run("talosctl-snapshot-take > taken").success();
+
+        assert_eq!(taken().len(), sample(SIZE).len());
+        world.talos.clear_faults().unwrap();
     }
-    world.talos.clear_faults().unwrap();
-    (0..3).for_each(|node| world.talos.inject(node, Fault::CutWithOk(200_000)).unwrap());
-    let taken = world.shell("talosctl-snapshot-take -o - > taken");
-    refused(
-        &taken,
-        75,
-        "use another node: `talosctl-snapshot-take -n 127.",
-    );
-    assert!(std::fs::metadata(world.path("taken")).unwrap().len() < 200_000);
+
+    for node in 0..3 {
+        world.talos.inject(node, Fault::CutWithOk(200_000)).unwrap();
+    }
+    let error = world
+        .run("talosctl-snapshot-take -o - > taken")
+        .refused(75, "use another node: `talosctl-snapshot-take -n 127.")
+        .stderr_text();
+    assert!(taken().len() < 200_000);
+
     // The command in the hint works once its node does.
-    let stderr = text(&taken.stderr);
-    let command = stderr
-        .rsplit_once("another node: `")
-        .unwrap()
-        .1
-        .trim_end()
-        .trim_end_matches('`');
+    let (_, hint) = error.rsplit_once("another node: `").unwrap();
+    let command = hint.trim_end().trim_end_matches('`');
     world.talos.clear_faults().unwrap();
-    ok(&world.shell(&format!("{command} > again")));
+    world.run(&format!("{command} > again")).success();
 }

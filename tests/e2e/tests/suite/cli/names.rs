@@ -2,11 +2,11 @@
 
 use std::os::unix::fs::symlink;
 
-use e2e::{World, text};
+use e2e::prelude::*;
 
-use crate::support::{code, ok, refused, serving};
+use crate::support::serving;
 
-/// Creates a world with links of other names in the directory `bin`.
+/// Creates a world with krew's links to two programs in the directory `bin`.
 fn linked() -> World {
     let world = serving();
     std::fs::create_dir(world.path("bin")).unwrap();
@@ -19,14 +19,15 @@ fn linked() -> World {
     world
 }
 
-fn shell(world: &World, line: &str) -> std::process::Output {
-    world.shell(&format!("PATH=$PWD/bin:$PATH; {line}"))
+fn with_links(world: &World, command: &str) -> Assert {
+    world.run(&format!("PATH=$PWD/bin:$PATH {command}"))
 }
 
 #[test]
 fn the_suite_runs_the_program_that_it_is_called_as() {
     let world = serving();
     let suite = e2e::programs().join("etcdbackup");
+
     for (link, usage) in [
         ("talosctl-snapshot-push", "Usage: talosctl-snapshot-push"),
         (
@@ -36,161 +37,128 @@ fn the_suite_runs_the_program_that_it_is_called_as() {
         ("kubectl-etcdbackup", "Usage: kubectl etcdbackup"),
     ] {
         symlink(&suite, world.path(link)).unwrap();
-        let help = world.shell(&format!("./{link} -h"));
-        ok(&help);
-        assert!(text(&help.stdout).contains(usage), "{}", text(&help.stdout));
+        world
+            .run(&format!("./{link} -h"))
+            .success()
+            .stdout(contains(usage));
     }
+
     symlink(&suite, world.path("kubectl_complete-talos_snapshot_push")).unwrap();
-    let candidates = world.shell("./kubectl_complete-talos_snapshot_push --clu");
-    assert!(text(&candidates.stdout).starts_with("--cluster-name\t"));
+    world
+        .run("./kubectl_complete-talos_snapshot_push --clu")
+        .stdout(starts_with("--cluster-name\t"));
 }
 
 #[test]
 fn the_suite_lists_its_programs_and_runs_them_by_argument() {
     let world = serving();
-    let list = world.ours("etcdbackup", &[]);
-    ok(&list);
-    e2e::golden::compare("suite.txt", &text(&list.stdout));
-    let help = world.ours("etcdbackup", &["--help"]);
-    assert_eq!(help.stdout, list.stdout);
-    let take = world.ours("etcdbackup", &["talosctl-snapshot-take", "--version"]);
-    assert!(text(&take.stdout).starts_with("talosctl-snapshot-take "));
-    let node = world.talos.address(0);
-    let unknown_flag = ["talosctl-snapshot-take", "-n", &node, "--nothing"];
-    refused(&world.ours("etcdbackup", &unknown_flag), 2, "--nothing");
-    refused(
-        &world.ours("etcdbackup", &["snapshot-take"]),
-        2,
-        "snapshot-take",
-    );
-    let now = text(&world.ours("etcdbackup", &["now", "--help"]).stdout);
-    assert!(now.contains("Usage: etcdbackup now"), "{now}");
+
+    let list = world.run("etcdbackup").success().stdout_text();
+    e2e::golden::compare("suite.txt", &list);
+    world.run("etcdbackup --help").stdout(list);
+
+    world
+        .run("etcdbackup talosctl-snapshot-take --version")
+        .stdout(starts_with("talosctl-snapshot-take "));
+    world
+        .run("etcdbackup now --help")
+        .stdout(contains("Usage: etcdbackup now"));
     for command in ["now", "talosctl-snapshot-take"] {
-        let help = world.ours("etcdbackup", &["help", command]);
-        let same = world.ours("etcdbackup", &[command, "--help"]);
-        assert_eq!(help.stdout, same.stdout, "{command}");
+        let help = world
+            .run(&format!("etcdbackup {command} --help"))
+            .stdout_text();
+        world
+            .run(&format!("etcdbackup help {command}"))
+            .stdout(help);
     }
-    let misspelled = world.ours("etcdbackup", &["verifyy"]);
-    refused(&misspelled, 2, "did you mean `verify`?");
+
+    world
+        .run("etcdbackup talosctl-snapshot-take -n $NODE1 --nothing")
+        .refused(2, "--nothing");
+    world
+        .run("etcdbackup snapshot-take")
+        .refused(2, "snapshot-take");
+    world
+        .run("etcdbackup verifyy")
+        .refused(2, "did you mean `verify`?");
 }
 
 #[test]
 fn usage_shows_the_name_that_was_called() {
     let world = linked();
-    let push = shell(&world, "kubectl talos-snapshot-push -h");
-    ok(&push);
-    assert!(
-        text(&push.stdout).contains("Usage: kubectl talos-snapshot-push [OPTIONS]"),
-        "{}",
-        text(&push.stdout)
-    );
-    let direct = world.ours("talosctl-snapshot-push", &["-h"]);
-    assert!(text(&direct.stdout).contains("Usage: talosctl-snapshot-push [OPTIONS]"));
-    let version = shell(&world, "kubectl talos-snapshot-take --version");
-    assert!(
-        text(&version.stdout).starts_with("kubectl talos-snapshot-take "),
-        "{}",
-        text(&version.stdout)
-    );
-    let list = shell(&world, "kubectl etcdbackup list -h");
-    assert!(text(&list.stdout).contains("Usage: kubectl etcdbackup list"));
+
+    with_links(&world, "kubectl talos-snapshot-push -h")
+        .success()
+        .stdout(contains("Usage: kubectl talos-snapshot-push [OPTIONS]"));
+    with_links(&world, "kubectl talos-snapshot-take --version")
+        .stdout(starts_with("kubectl talos-snapshot-take "));
+    world
+        .run("talosctl-snapshot-push -h")
+        .stdout(contains("Usage: talosctl-snapshot-push [OPTIONS]"));
+    world
+        .run("kubectl etcdbackup list -h")
+        .stdout(contains("Usage: kubectl etcdbackup list"));
 }
 
 #[test]
 fn under_kubectl_talos_flags_have_long_names() {
     let world = linked();
-    let node = world.talos.address(0);
-    for (flag, meant) in [("-n", "--nodes"), ("--context", "--talos-context")] {
-        let take = shell(
-            &world,
-            &format!("kubectl talos-snapshot-take {flag} {node} -o back"),
-        );
-        refused(&take, 2, meant);
-    }
-    let line = format!("kubectl talos-snapshot-take --nodes {node} --talos-context prod -o back");
-    ok(&shell(&world, &line));
+
+    with_links(&world, "kubectl talos-snapshot-take -n $NODE1 -o back").refused(2, "--nodes");
+    with_links(
+        &world,
+        "kubectl talos-snapshot-take --context $NODE1 -o back",
+    )
+    .refused(2, "--talos-context");
+
+    let take = "kubectl talos-snapshot-take --nodes $NODE1 --talos-context prod -o back";
+    with_links(&world, take).success();
     // kubectl returns the exit code of the plugin.
-    assert_eq!(
-        code(&shell(&world, &format!("{line} --talosconfig absent"))),
-        78
-    );
+    with_links(&world, &format!("{take} --talosconfig absent")).code(78);
 }
 
 #[test]
 fn flags_of_kubectl_are_accepted_with_a_warning_if_ignored() {
-    let world = linked();
-    let now = [
-        "now",
-        "--direct",
-        "s3://backups/prod",
-        "-R",
-        "recipients.txt",
-    ];
-    let now = world.ours(
-        "kubectl-etcdbackup",
-        &[&now[..], &["--context", "other", "-n", "10.0.0.2"]].concat(),
-    );
-    ok(&now);
-    let stderr = text(&now.stderr);
-    assert!(
-        stderr.contains("warning: `--direct` ignores --context, -n"),
-        "{stderr}"
-    );
-    assert!(
-        stderr.contains("`--talos-context` and `--nodes`"),
-        "{stderr}"
-    );
-    let list = world.ours(
-        "kubectl-etcdbackup",
-        &[
-            "list",
-            "s3://backups/prod",
-            "--context",
-            "prod",
-            "-n",
-            "backup",
-            "--as",
-            "me",
-            "--request-timeout=30s",
-        ],
-    );
-    ok(&list);
+    let world = serving();
+
+    world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --context other -n 10.0.0.2")
+        .success()
+        .stderr(contains("warning: `--direct` ignores --context, -n"))
+        .stderr(contains("`--talos-context` and `--nodes`"));
+    world
+        .run("kubectl-etcdbackup list s3://backups/prod --context prod -n backup --as me --request-timeout=30s")
+        .success();
 }
 
 #[test]
 fn now_suggests_the_direct_command_without_a_cluster() {
-    let world = linked();
-    let now = shell(
-        &world,
-        "kubectl etcdbackup now s3://backups/prod -R recipients.txt --cluster-name 'my cluster'",
-    );
-    refused(
-        &now,
-        2,
-        "`kubectl etcdbackup now s3://backups/prod --cluster-name 'my cluster' --recipients-file recipients.txt --direct`",
-    );
+    let direct = "`kubectl etcdbackup now s3://backups/prod --cluster-name 'my cluster' \
+                  --recipients-file recipients.txt --direct`";
+
+    serving()
+        .run("kubectl etcdbackup now s3://backups/prod -R recipients.txt --cluster-name 'my cluster'")
+        .refused(2, direct);
 }
 
 #[test]
 fn version_shows_architecture_and_tls_library() {
     let world = serving();
+
     for program in [
         "talosctl-snapshot-take",
         "talosctl-snapshot-push",
         "talosctl-snapshot-pull",
     ] {
         for flag in ["-V", "--version"] {
-            let version = world.ours(program, &[flag]);
-            ok(&version);
-            let line = text(&version.stdout);
-            assert!(
-                line.starts_with(&format!("{program} {} (", env!("CARGO_PKG_VERSION"))),
-                "{line}"
-            );
-            assert!(
-                line.contains(std::env::consts::ARCH) && line.contains("aws-lc-rs"),
-                "{line}"
-            );
+            world
+                .run(&format!("{program} {flag}"))
+                .success()
+                .stdout(starts_with(format!(
+                    "{program} {} (",
+                    env!("CARGO_PKG_VERSION")
+                )))
+                .stdout(contains(std::env::consts::ARCH).and(contains("aws-lc-rs")));
         }
     }
 }

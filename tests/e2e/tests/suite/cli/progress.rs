@@ -1,60 +1,42 @@
 //! Progress is a bar in a terminal and an occasional line in verbose logs.
 
 use std::net::TcpListener;
-use std::process::Stdio;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use e2e::terminal::{Seat, Terminal};
-use e2e::{World, text};
+use e2e::prelude::*;
 use talos_sim::{Fault, Simulator};
 
-use crate::support::{ok, serving};
+use crate::support::{sample, serving};
 
 /// Creates a world whose only node sends a snapshot of 3 MB with `bytes` bytes every 100 ms.
 fn dripping(bytes: u64) -> World {
-    let snapshot = talos_sim::sample::snapshot(3_000_000);
     let talos = Simulator::builder()
         .control_planes(1)
-        .snapshot_bytes(snapshot)
+        .snapshot_bytes(sample(3_000_000))
         .start()
         .unwrap();
-    let world = World::around(talos);
-    let drip = Fault::Drip {
-        bytes,
-        pause: Duration::from_millis(100),
-    };
-    world.talos.inject(0, drip).unwrap();
-    world
+    let pause = Duration::from_millis(100);
+    talos.inject(0, Fault::Drip { bytes, pause }).unwrap();
+    World::around(talos)
 }
 
-const TAKE: &str = "talosctl-snapshot-take --force -o db";
-
-/// Everything that the program prints to a terminal.
-fn watched(world: &World, take: &str) -> String {
-    let line = format!("stty cols 100; {take}");
-    let run = world
-        .command("script")
-        .args(["-qec", &line, "/dev/null"])
-        .stdin(Stdio::null())
-        .env("TERM", "xterm")
-        .output()
-        .unwrap();
-    ok(&run);
-    text(&run.stdout)
+/// Runs a command in a terminal. Everything that it prints there is on stdout.
+fn in_terminal(world: &World, command: &str) -> Assert {
+    world.run(&format!(
+        "TERM=xterm script -qec 'stty cols 100; {command}' /dev/null </dev/null"
+    ))
 }
 
 #[test]
 fn a_terminal_shows_a_progress_bar_with_the_total_size() {
-    let world = dripping(200_000);
-    let shown = watched(&world, TAKE);
-    assert!(
-        shown.contains("taking a snapshot from node 127."),
-        "{shown}"
-    );
-    assert!(
-        shown.contains(" MiB/2.86 MiB ") && shown.contains("left"),
-        "{shown}"
-    );
+    let world = dripping(100_000);
+
+    let shown = in_terminal(&world, "talosctl-snapshot-take -o db")
+        .success()
+        .stdout(contains("taking a snapshot from node 127."))
+        .stdout(contains(" MiB/2.86 MiB ").and(contains("left")))
+        .stdout_text();
+
     let last = shown.trim_end().rsplit(['\r', '\n']).next().unwrap();
     assert!(last.contains("took a snapshot of"), "{shown}");
 }
@@ -62,34 +44,47 @@ fn a_terminal_shows_a_progress_bar_with_the_total_size() {
 #[test]
 fn there_is_no_progress_bar_in_quiet_mode_or_without_a_terminal() {
     let world = dripping(200_000);
-    for quiet in [
-        format!("{TAKE} -q"),
-        format!("ETCDBACKUP_LOG_FORMAT=json {TAKE}"),
-    ] {
-        let shown = watched(&world, &quiet);
-        assert!(!shown.contains("MiB/"), "{quiet}: {shown}");
-    }
-    let piped = world.ours("talosctl-snapshot-take", &["--force", "-o", "db"]);
-    ok(&piped);
-    let stderr = text(&piped.stderr);
-    assert_eq!(stderr.lines().count(), 1, "{stderr}");
+
+    in_terminal(&world, "talosctl-snapshot-take -q -o quiet")
+        .success()
+        .stdout(contains("MiB/").not());
+    in_terminal(
+        &world,
+        "ETCDBACKUP_LOG_FORMAT=json talosctl-snapshot-take -o logged",
+    )
+    .success()
+    .stdout(contains("MiB/").not());
+
+    let piped = world
+        .run("talosctl-snapshot-take -o piped")
+        .success()
+        .stderr_text();
+    assert_eq!(piped.lines().count(), 1, "{piped}");
 }
 
 #[test]
 fn verbose_logs_have_progress_lines() {
     let world = dripping(60_000);
-    let logged = world.ours("talosctl-snapshot-take", &["-v", "--force", "-o", "db"]);
-    ok(&logged);
-    let stderr = text(&logged.stderr);
-    let lines: Vec<&str> = stderr
+
+    let started = Instant::now();
+    let log = world
+        .run("talosctl-snapshot-take -v -o db")
+        .success()
+        .stderr_text();
+    let seconds = started.elapsed().as_secs();
+
+    let lines: Vec<&str> = log
         .lines()
         .filter(|line| line.contains("taking a snapshot from node"))
         .collect();
-    assert!((1..4).contains(&lines.len()), "{stderr}");
+    let last = lines.last().expect(&log);
     assert!(
-        lines[0].contains(" of 2.9 MiB, ") && lines[0].ends_with("/s"),
-        "{stderr}"
+        last.contains(" of 2.9 MiB, ") && last.ends_with("/s"),
+        "{log}"
     );
+    // The lines come after 2, 6, 14, … seconds.
+    let due = (seconds + 2).ilog2() - 1;
+    assert!(lines.len() <= due as usize, "in {seconds} s: {log}");
 }
 
 #[test]
@@ -98,7 +93,9 @@ fn a_terminal_shows_what_a_program_waits_for() {
     // It accepts connections, but never answers.
     let store = TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = format!("http://{}", store.local_addr().unwrap());
-    for (command, shown) in [
+
+    // All start together, because each shows nothing in its first second.
+    let terminals = [
         ("kubectl-etcdbackup list", "listing s3://"),
         ("kubectl-etcdbackup list --drill", "reading the drills"),
         ("kubectl-etcdbackup verify", "looking for backups"),
@@ -111,10 +108,14 @@ fn a_terminal_shows_what_a_program_waits_for() {
         ),
         ("talosctl-snapshot-pull -o backup", "looking for the backup"),
         ("talosctl-recover-check snapshot", "looking for the backup"),
-    ] {
-        let place = ["s3://backups/prod", "--s3-endpoint", &endpoint];
-        let words: Vec<&str> = command.split(' ').chain(place).collect();
-        Terminal::start(&world, words[0], &words[1..]).expect(shown);
+    ]
+    .map(|(command, shown)| {
+        let line = format!("{command} s3://backups/prod --s3-endpoint {endpoint}");
+        (world.terminal(&line), shown)
+    });
+
+    for (mut terminal, shown) in terminals {
+        terminal.expect(shown);
     }
 }
 
@@ -122,20 +123,16 @@ fn a_terminal_shows_what_a_program_waits_for() {
 fn progress_does_not_erase_the_question_for_a_passphrase() {
     let world = serving();
     crate::cli::wrong_input::protect(&world);
-    ok(&world.shell(
-        "talosctl-snapshot-take -o db
-         talosctl-snapshot-push -f db s3://backups/prod -R recipients.txt",
-    ));
-    let pull = ["s3://backups/prod", "-i", "protected.age", "-o", "back"];
-    let seat = Seat {
-        // An installed pinentry would ask in its own window.
-        variables: &[("PINENTRY_PROGRAM", "/nowhere")],
-        ..Seat::default()
-    };
-    let mut terminal = Terminal::at(&world, "talosctl-snapshot-pull", &pull, seat);
+    world
+        .run("talosctl-snapshot-take | talosctl-snapshot-push s3://backups/prod -R recipients.txt")
+        .success();
+
+    // An installed pinentry would ask in its own window.
+    let mut terminal = world.terminal("PINENTRY_PROGRAM=/nowhere talosctl-snapshot-pull s3://backups/prod -i protected.age -o back");
     terminal.expect("Type passphrase");
-    // The progress is updated ten times a second.
+    // Nothing may happen now, so there is no event to wait for. A bar is drawn ten times a second.
     std::thread::sleep(Duration::from_millis(500));
+
     let shown = terminal.transcript();
     assert!(shown.contains("Type passphrase"), "{shown}");
 }

@@ -1,15 +1,17 @@
 //! Errors for wrong input, with their exit codes, in one golden.
 //!
-//! Each case is a command line as an operator types it. `UPDATE_GOLDENS=1` rewrites the golden.
+//! Each case is a command line as an operator types it. `SNAPSHOTS=overwrite` rewrites the golden.
 
+use std::fs::{self, File};
+use std::io::Write as _;
 use std::process::Stdio;
-use std::time::{Duration, Instant};
 
+use e2e::etcd::Etcd;
 use e2e::golden::{compare, filtered};
-use e2e::{World, text, tool};
+use e2e::prelude::*;
 use talos_sim::{Simulator, Validity};
 
-use crate::support::{SIZE, ok};
+use crate::support::{SIZE, sample, serving};
 
 /// A title and a command line for bash.
 type Case = (&'static str, &'static str);
@@ -319,6 +321,7 @@ const TALOS: &[Case] = &[
 #[test]
 fn wrong_input_returns_its_exit_code_and_two_lines() {
     let world = world();
+
     let mut report = String::new();
     for (title, cases) in [
         ("The stream", STREAM),
@@ -332,8 +335,9 @@ fn wrong_input_returns_its_exit_code_and_two_lines() {
             report += &run(&world, case);
         }
     }
+
     assert!(
-        world.s3.keys(e2e::BUCKET, "prod").is_empty(),
+        world.s3.keys(BUCKET, "prod").is_empty(),
         "a backup was stored"
     );
     assert!(!world.path("back").exists() && !world.path("back.part").exists());
@@ -342,32 +346,30 @@ fn wrong_input_returns_its_exit_code_and_two_lines() {
 
 /// Runs a case and formats it for the golden.
 fn run(world: &World, (title, line): &Case) -> String {
-    let nodes = world.talos.nodes();
-    let output = world
-        .command("bash")
-        .args(["-o", "pipefail", "-c", line])
+    let failed = world
+        .script(line)
         .env("POST_QUANTUM", POST_QUANTUM)
-        .env("NODE1", nodes[0].address.to_string())
-        .env("WORKER", nodes[3].address.to_string())
+        .env("WORKER", world.talos.address(3))
         .env("TERM", "dumb")
         .stdin(Stdio::null())
-        .output()
-        .unwrap();
+        .assert()
+        .failure();
+
     // `script` prints both streams of its command to stdout.
-    let shown = filtered(world, &(text(&output.stderr) + &text(&output.stdout)));
-    let code = output.status.code().unwrap();
-    assert_ne!(code, 0, "{title}: {shown}");
+    let shown = filtered(world, &(failed.stderr_text() + &failed.stdout_text()));
     let lines: Vec<&str> = shown.lines().collect();
-    let two = matches!(lines.as_slice(), [.., error, hint] if error.starts_with("error: ") && hint.starts_with("hint: "));
-    let others = lines
-        .iter()
-        .rev()
-        .skip(2)
-        .all(|line| line.starts_with("warning: "));
+    let is_error_with_hint = matches!(
+        lines.as_slice(),
+        [warnings @ .., error, hint] if warnings.iter().all(|line| line.starts_with("warning: "))
+            && error.starts_with("error: ")
+            && hint.starts_with("hint: ")
+    );
     assert!(
-        two && others,
+        is_error_with_hint,
         "{title}: expected an error and a hint:\n{shown}"
     );
+
+    let code = failed.exit_code();
     format!("## {title}\n$ {line}\n{shown}exit {code}\n\n")
 }
 
@@ -375,11 +377,12 @@ fn run(world: &World, (title, line): &Case) -> String {
 fn world() -> World {
     let talos = Simulator::builder()
         .workers(1)
-        .snapshot_bytes(talos_sim::sample::snapshot(SIZE))
+        .snapshot_bytes(sample(SIZE))
         .cluster_name("prod")
         .start()
         .unwrap();
     let world = World::around(talos);
+
     let script = "
         echo 'this is no snapshot, and longer than the eighty bytes that a page of a database begins with' > text.txt
         talosctl-snapshot-take -q -o db.snapshot
@@ -398,137 +401,68 @@ fn world() -> World {
         : > hollow/prod-2026-01-02T03-04-05.000Z.snap.zst.age
         cp damaged/prod-2026-01-01* two/lab-2026-01-01T00-00-00.000Z.snap.zst.age
     ";
-    ok(&world.shell(script));
-    talosconfigs(&world);
+    world.run(script).success();
+
+    write_talosconfigs(&world);
     protect(&world);
-    raw_database(&world);
+    write_raw_database(&world);
     world
 }
 
-fn talosconfigs(world: &World) {
-    let stranger = Simulator::builder()
+fn write_talosconfigs(world: &World) {
+    let other_cluster = Simulator::builder()
         .snapshot_bytes(Vec::new())
         .start()
         .unwrap();
-    let client = |simulator: &Simulator, role, validity| {
+
+    for (name, issuer, role, validity) in [
+        ("expired", &world.talos, "os:admin", Validity::expired()),
+        ("reader", &world.talos, "os:reader", Validity::year()),
+        ("admin", &world.talos, "os:admin", Validity::year()),
+        ("stranger", &other_cluster, "os:admin", Validity::year()),
+    ] {
+        let identity = issuer.authority().client(&[role], validity).unwrap();
         world
             .talos
-            .talosconfig_for(simulator.authority().client(&[role], validity).unwrap())
-    };
-    let configs = [
-        (
-            "expired",
-            client(&world.talos, "os:admin", Validity::expired()),
-        ),
-        (
-            "reader",
-            client(&world.talos, "os:reader", Validity::year()),
-        ),
-        ("admin", client(&world.talos, "os:admin", Validity::year())),
-        ("stranger", client(&stranger, "os:admin", Validity::year())),
-    ];
-    for (name, config) in configs {
-        config.write(&world.path(name)).unwrap();
+            .talosconfig_for(identity)
+            .write(&world.path(name))
+            .unwrap();
     }
 }
 
 /// Creates `protected.age`, which is `key.txt` protected by a passphrase.
 pub(crate) fn protect(world: &World) {
-    use std::io::Write;
     let mut recipient = age::scrypt::Recipient::new(PASSPHRASE.to_owned().into());
     recipient.set_work_factor(4);
-    let encryptor = age::Encryptor::with_recipients(std::iter::once(&recipient as _)).unwrap();
-    let file = std::fs::File::create(world.path("protected.age")).unwrap();
-    let mut to = encryptor.wrap_output(file).unwrap();
-    to.write_all(&std::fs::read(world.path("key.txt")).unwrap())
+
+    let mut protected = age::Encryptor::with_recipients(std::iter::once(&recipient as _))
+        .unwrap()
+        .wrap_output(File::create(world.path("protected.age")).unwrap())
         .unwrap();
-    to.finish().unwrap();
+    protected
+        .write_all(&fs::read(world.path("key.txt")).unwrap())
+        .unwrap();
+    protected.finish().unwrap();
 }
 
 /// Creates `raw.db`, the database file of a stopped etcd.
-fn raw_database(world: &World) {
-    let free = || {
-        std::net::TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap()
-    };
-    let (client, peer) = (format!("http://{}", free()), format!("http://{}", free()));
-    let mut etcd = world
-        .command(tool("etcd-3.5/etcd"))
-        .args([
-            "--data-dir",
-            "etcd",
-            "--name",
-            "raw",
-            "--logger",
-            "zap",
-            "--log-level",
-            "error",
-        ])
-        .args([
-            "--listen-client-urls",
-            &client,
-            "--advertise-client-urls",
-            &client,
-        ])
-        .args([
-            "--listen-peer-urls",
-            &peer,
-            "--initial-advertise-peer-urls",
-            &peer,
-        ])
-        .args(["--initial-cluster", &format!("raw={peer}")])
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-    let put = || {
-        let put = world
-            .command(tool("etcd-3.5/etcdctl"))
-            .args([
-                "--endpoints",
-                &client,
-                "--dial-timeout",
-                "1s",
-                "put",
-                "/registry/x",
-                "y",
-            ])
-            .output();
-        put.unwrap().status.success()
-    };
-    let end = Instant::now() + Duration::from_secs(30);
-    while !put() {
-        assert!(Instant::now() < end, "etcd does not answer");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    // etcd commits changes to the database every 100 ms.
-    std::thread::sleep(Duration::from_millis(500));
-    etcd.kill().unwrap();
-    etcd.wait().unwrap();
-    std::fs::copy(world.path("etcd/member/snap/db"), world.path("raw.db")).unwrap();
+fn write_raw_database(world: &World) {
+    let mut etcd = Etcd::start("3.5", &[]);
+    etcd.run("etcdctl put /registry/x y").success();
+    fs::copy(etcd.stop_and_copy("db"), world.path("raw.db")).unwrap();
 }
 
 #[test]
 fn an_unreachable_store_is_given_up_after_its_attempts() {
-    let world = crate::support::serving();
-    let closed = std::net::TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap();
-    let list = world.ours(
-        "kubectl-etcdbackup",
-        &[
-            "list",
-            "s3://backups/prod",
-            "--s3-endpoint",
-            &format!("http://{closed}"),
-        ],
-    );
-    let shown = filtered(&world, &text(&list.stderr));
+    let world = serving();
+
+    // Another test could take a port that was free a moment ago, but never this one.
+    let list =
+        world.run("kubectl-etcdbackup list s3://backups/prod --s3-endpoint http://127.0.0.1:9");
+
+    let shown = filtered(&world, &list.stderr_text());
     compare(
         "unreachable_store.txt",
-        &format!("{shown}exit {}\n", list.status.code().unwrap()),
+        &format!("{shown}exit {}\n", list.exit_code()),
     );
 }

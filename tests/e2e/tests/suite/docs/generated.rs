@@ -1,46 +1,54 @@
 //! The generated files in the repository match the output of the current programs.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
-use std::process::Command;
 
-use e2e::{programs, repository, text};
+use e2e::prelude::*;
+use e2e::{programs, repository};
+
+use crate::support::serving;
 
 /// Content of each file in a directory, by name.
 fn files(folder: &Path) -> BTreeMap<String, String> {
-    let entries = std::fs::read_dir(folder).unwrap().map(Result::unwrap);
-    let files = entries.filter(|entry| entry.file_type().unwrap().is_file());
-    files
+    fs::read_dir(folder)
+        .unwrap()
+        .map(Result::unwrap)
+        .filter(|entry| entry.file_type().unwrap().is_file())
         .map(|file| {
             let name = file.file_name().into_string().unwrap();
-            (name, std::fs::read_to_string(file.path()).unwrap())
+            (name, fs::read_to_string(file.path()).unwrap())
         })
         .collect()
 }
 
 #[test]
 fn completions_and_reference_are_current() {
-    let folder = tempfile::tempdir().unwrap();
-    let made = Command::new(repository().join("docs/generate"))
-        .arg(programs())
-        .arg(folder.path())
-        .env_clear()
-        .env("PATH", "/usr/bin:/bin")
-        .output()
-        .unwrap();
-    assert!(made.status.success(), "{}", text(&made.stderr));
-    for (part, least) in [("completions", 36), ("docs/cli", 9)] {
-        let now = files(&folder.path().join(part));
-        assert!(now.len() >= least, "{part}: {}", now.len());
-        let kept = files(&repository().join(part));
-        let names = |files: &BTreeMap<String, String>| files.keys().cloned().collect::<Vec<_>>();
-        assert_eq!(names(&kept), names(&now), "{part}: run `make documents`");
-        for (name, content) in &now {
+    let world = serving();
+
+    world
+        .script(r#"env -i PATH=/usr/bin:/bin "$GENERATE" "$PROGRAMS" "$PWD""#)
+        .env("GENERATE", repository().join("docs/generate"))
+        .env("PROGRAMS", programs())
+        .assert()
+        .success();
+
+    for (folder, least) in [("completions", 36), ("docs/cli", 9)] {
+        let current = files(&world.path(folder));
+        let committed = files(&repository().join(folder));
+
+        assert!(current.len() >= least, "{folder}: {}", current.len());
+        assert_eq!(
+            Vec::from_iter(committed.keys()),
+            Vec::from_iter(current.keys()),
+            "{folder}: run `make documents`"
+        );
+        for (name, content) in &current {
             assert!(
-                kept[name] == *content,
-                "{part}/{name}: run `make documents`"
+                committed[name] == *content,
+                "{folder}/{name}: run `make documents`"
             );
-            assert!(!content.trim().is_empty(), "{part}/{name}");
+            assert!(!content.trim().is_empty(), "{folder}/{name}");
         }
     }
 }
@@ -48,50 +56,39 @@ fn completions_and_reference_are_current() {
 /// `man` shows a malformed page without an error and drops the text it cannot parse.
 #[test]
 fn every_flag_of_help_is_in_the_man_page() {
-    let folder = tempfile::tempdir().unwrap();
-    for (program, verb) in [
-        ("talosctl-snapshot-push", None),
-        ("talosctl-recover-wipe", None),
-        ("kubectl-etcdbackup", Some("now")),
+    let world = serving();
+    let is_in_flags = |letter: char| letter.is_ascii_lowercase() || letter == '-';
+
+    for command in [
+        "talosctl-snapshot-push",
+        "talosctl-recover-wipe",
+        "kubectl-etcdbackup now",
     ] {
-        let program = programs().join(program);
-        let made = Command::new(&program)
-            .arg("__manuals")
-            .arg(folder.path())
-            .status();
-        assert!(made.unwrap().success());
-        let name = program.file_name().unwrap().to_str().unwrap();
-        let page = [Some(name), verb].into_iter().flatten().collect::<Vec<_>>();
-        let page = folder.path().join(format!("{}.1", page.join("-")));
-        let roff = std::fs::read_to_string(&page).unwrap();
-        let help = Command::new(&program)
-            .args(verb)
-            .arg("--help")
-            .output()
-            .unwrap();
-        let plain = roff
+        let program = command.split(' ').next().unwrap();
+        world.run(&format!("{program} __manuals .")).success();
+        let name = format!("{}.1", command.replace(' ', "-"));
+        let page = fs::read_to_string(world.path(&name))
+            .unwrap()
             .replace("\\-", "-")
             .replace("\\fB", "")
             .replace("\\fR", "");
-        let shown = text(&help.stdout);
-        let flags = shown.split_whitespace().filter(|word| {
-            word.starts_with("--")
-                && word[2..]
-                    .chars()
-                    .all(|c| c.is_ascii_lowercase() || c == '-')
-        });
-        let is_flag = |c: char| c.is_ascii_lowercase() || c == '-';
-        let described: Vec<&str> = plain.split(|c| !is_flag(c)).collect();
-        let mut seen = 0;
-        for flag in flags.filter(|flag| flag.len() > 2) {
-            assert!(
-                described.contains(&flag),
-                "{flag} is not in {}",
-                page.display()
-            );
-            seen += 1;
+        let described: Vec<&str> = page.split(|letter| !is_in_flags(letter)).collect();
+
+        let help = world
+            .run(&format!("{command} --help"))
+            .success()
+            .stdout_text();
+        let flags: Vec<&str> = help
+            .split_whitespace()
+            .filter(|word| {
+                word.len() > 2 && word.starts_with("--") && word.chars().all(is_in_flags)
+            })
+            .collect();
+
+        assert!(flags.len() > 10, "{flags:?}");
+        for flag in flags {
+            assert!(described.contains(&flag), "{flag} is not in {name}");
         }
-        assert!(seen > 10, "{seen}");
-        assert!(plain.contains("Examples:"), "{}", page.display());
+        assert!(page.contains("Examples:"), "{name}");
     }
 }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
+use e2e::golden::replaced;
 use e2e::{repository, text};
 use regex::Regex;
 
@@ -21,12 +23,31 @@ const SOURCES: [&str; 8] = [
     "tests/e2e/goldens",
 ];
 
+const PROGRAM: &str = "(?:kubectl[ -]etcdbackup|talosctl-(?:snapshot|recover)-[a-z]+)";
+static IN_BACKTICKS: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(&format!("`({PROGRAM}(?: [^`]*)?)`")).unwrap());
+static ON_ITS_OWN_LINE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(&format!(r"(?m)^\s*(?:\$ |Then: )?({PROGRAM} .*)$")).unwrap());
+
+/// Patterns and their replacements, which leave only our program and its arguments.
+const PLAIN: [(&str, &str); 5] = [
+    (r"\s+", " "),
+    // A placeholder of `format!`.
+    (r"\{[^}]*\}", "X"),
+    // The shell passes the name of a pipe.
+    (r"<\([^)]*\)", "pipe"),
+    // Everything after these belongs to the shell or to another program.
+    (r" -- .*| [|>&#].*|[;<].*| 2>.*", ""),
+    // kubectl takes much longer to start than its plugin.
+    ("^kubectl etcdbackup", "kubectl-etcdbackup"),
+];
+
 fn files(path: &Path) -> Vec<PathBuf> {
     if !path.is_dir() {
         return vec![path.to_owned()];
     }
-    let entries = std::fs::read_dir(path).unwrap();
-    entries
+    std::fs::read_dir(path)
+        .unwrap()
         .flat_map(|entry| files(&entry.unwrap().path()))
         .collect()
 }
@@ -44,30 +65,25 @@ fn is_no_example(file: &Path) -> bool {
     .any(|name| path.contains(name))
 }
 
-/// Our commands in a text: between backticks, and except in code on lines of their own.
-fn commands(shown: &str, is_code: bool) -> Vec<String> {
-    let program = "(?:kubectl[ -]etcdbackup|talosctl-(?:snapshot|recover)-[a-z]+)";
-    let quoted = Regex::new(&format!("`({program}(?: [^`]*)?)`")).unwrap();
-    let line = format!(r"(?m)^\s*(?:\$ |Then: )?({program} .*)$");
-    let joined = shown.replace("\\\n", " ");
-    let mut found: Vec<String> = quoted
-        .captures_iter(&joined)
-        .map(|found| found[1].to_owned())
-        .collect();
-    if !is_code {
-        let lines = Regex::new(&line).unwrap();
-        let lines = lines.captures_iter(&joined);
-        found.extend(lines.map(|found| found[1].to_owned()));
-    }
-    let placeholder = Regex::new(r"\{[^}]*\}").unwrap();
-    // Everything after these belongs to the shell or to another program.
-    let end = Regex::new(r" -- .*| [|>&#].*|[;<].*| 2>.*").unwrap();
-    let found = found.into_iter().map(|command| {
-        let words: Vec<&str> = command.split_whitespace().collect();
-        let command = placeholder.replace_all(&words.join(" "), "X").into_owned();
-        end.replace(&command, "").into_owned()
-    });
-    found
+/// Our commands in a file: between backticks, and except in code on lines of their own.
+fn commands(file: &Path) -> Vec<String> {
+    let patterns: &[&Regex] = match file.extension().and_then(|extension| extension.to_str()) {
+        Some("md" | "txt") if !is_no_example(file) => &[&*IN_BACKTICKS, &*ON_ITS_OWN_LINE],
+        Some("md" | "txt" | "rs") => &[&*IN_BACKTICKS],
+        _ => return Vec::new(),
+    };
+    let content = text(&std::fs::read(file).unwrap()).replace("\\\n", " ");
+
+    patterns
+        .iter()
+        .flat_map(|pattern| pattern.captures_iter(&content))
+        .map(|found| {
+            PLAIN
+                .iter()
+                .fold(found[1].trim().to_owned(), |command, (pattern, with)| {
+                    replaced(&command, pattern, with)
+                })
+        })
         .filter(|command| !command.contains(['…', '[', '*']) && !command.contains("COMMAND"))
         .collect()
 }
@@ -79,40 +95,26 @@ fn every_named_command_exists_with_its_flags() {
         .iter()
         .flat_map(|source| files(&repository().join(source)))
     {
-        let kind = file.extension().unwrap_or_default().to_string_lossy();
-        if !["md", "rs", "txt"].contains(&&*kind) {
-            continue;
-        }
-        let shown = std::fs::read(&file).unwrap();
-        for command in commands(&text(&shown), kind == "rs" || is_no_example(&file)) {
+        for command in commands(&file) {
             named.insert(command, file.clone());
         }
     }
     assert!(named.len() > 200, "{named:#?}");
-    // `--help` exits before anything is contacted, but after unknown flags are rejected.
+
     let world = serving();
-    let script = r#"export NODE1=a NODE2=b NODE3=c NODE4=d WORKER=e
-    while read -r command; do
-        (eval "$command --help") > /dev/null 2> error < /dev/null && continue
-        grep -q 'invalid value `[A-Z]*`' error || echo "$command: $(head -n 1 error)"
-    done < commands"#;
-    let lines: Vec<&str> = named.keys().map(String::as_str).collect();
-    std::fs::write(world.path("commands"), lines.join("\n") + "\n").unwrap();
-    let wrong = text(&world.shell(script).stdout);
-    let wrong: Vec<String> = wrong
-        .lines()
-        .map(|line| {
-            let named = named
-                .iter()
-                .rev()
-                .find(|(command, _)| line.starts_with(*command));
-            format!(
-                "{}: {line}",
-                named.map_or("".into(), |(_, file)| file.display().to_string())
-            )
-        })
+    let lines: Vec<String> = named
+        .iter()
+        .map(|(command, file)| format!("{}\t{command}\n", file.display()))
         .collect();
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    std::fs::write(world.path("commands"), lines.concat()).unwrap();
+
+    // `--help` exits before anything is contacted, but after unknown flags are rejected.
+    let script = r#"export NODE1=a NODE2=b NODE3=c NODE4=d WORKER=e
+        while IFS=$'\t' read -r file command; do
+            (eval "exec $command --help") > /dev/null 2> error < /dev/null && continue
+            grep -q 'invalid value `[A-Z]*`' error || echo "$file: $command: $(head -n 1 error)"
+        done < commands"#;
+    world.run(script).success().stdout("");
 }
 
 /// The release archive has no documentation, so hints print URLs.
@@ -120,6 +122,7 @@ fn every_named_command_exists_with_its_flags() {
 fn every_page_in_a_hint_exists() {
     let named = Regex::new(r#"\bpage\("([^"]+)"\)"#).unwrap();
     let sources = ["plugins", "shared"].map(|folder| files(&repository().join(folder)));
+
     let mut pages = 0;
     for file in sources.concat() {
         let source = text(&std::fs::read(&file).unwrap());

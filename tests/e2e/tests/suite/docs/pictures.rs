@@ -2,8 +2,10 @@
 
 use anstyle_svg::Term;
 use e2e::golden::{compare_with, replaced};
-use e2e::{S3Server, World, text};
+use e2e::prelude::*;
 use talos_sim::Simulator;
+
+use crate::support::serving;
 
 /// Replaces everything that differs between runs by a plausible constant.
 const STEADY: [(&str, &str); 7] = [
@@ -22,16 +24,13 @@ const STEADY: [(&str, &str); 7] = [
 
 /// Draws a terminal with a command and its output, and compares it with the picture in the
 /// repository.
-fn draw(world: &World<impl S3Server>, name: &str, command: &str) {
-    let output = world
-        .command("bash")
-        .args(["-c", &format!("{command} 2>&1")])
-        .env("CLICOLOR_FORCE", "1")
-        .output()
-        .unwrap();
-    let typed = command.replace("kubectl-etcdbackup", "kubectl etcdbackup");
-    let printed = format!("\u{1b}[1;32m$\u{1b}[0m {typed}\n{}", text(&output.stdout));
-    let steady = STEADY.iter().fold(printed, |text, (pattern, with)| {
+fn draw(world: &World, name: &str, command: &str) {
+    let shown = world
+        .run(&format!("CLICOLOR_FORCE=1 {command} 2>&1"))
+        .stdout_text();
+
+    let screen = format!("\u{1b}[1;32m$\u{1b}[0m {command}\n{shown}");
+    let steady = STEADY.iter().fold(screen, |text, (pattern, with)| {
         replaced(&text, pattern, with)
     });
     let picture = Term::new().render_svg(steady.trim_end());
@@ -40,12 +39,10 @@ fn draw(world: &World<impl S3Server>, name: &str, command: &str) {
 
 #[test]
 fn pictures_in_the_readme_match_the_programs() {
-    let world = World::demo();
-    draw(
-        &world,
-        "backup",
-        "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --cluster-name prod",
-    );
+    let now =
+        "kubectl etcdbackup now --direct s3://backups/prod -R recipients.txt --cluster-name prod";
+    draw(&serving(), "backup", now);
+
     // A real etcd would elect a new leader at some point.
     let world = World::around(Simulator::builder().start().unwrap());
     let admin = world.talos.talosconfig(&["os:admin"]).unwrap();

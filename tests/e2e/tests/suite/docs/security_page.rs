@@ -7,6 +7,7 @@ use regex::Regex;
 fn every_test_that_the_security_page_names_exists() {
     let page = std::fs::read_to_string(repository().join("SECURITY.md")).unwrap();
     let name = Regex::new(r"`((?:\w+::)+)(\w+)`").unwrap();
+
     let mut named = 0;
     for found in name.captures_iter(&page) {
         let module = found[1].trim_end_matches("::").replace("::", "/");
@@ -14,6 +15,7 @@ fn every_test_that_the_security_page_names_exists() {
         let source = std::fs::read_to_string(file(format!("{module}.rs")))
             .or_else(|_| std::fs::read_to_string(file(format!("{module}/mod.rs"))))
             .unwrap_or_else(|error| panic!("{}: {error}", &found[0]));
+
         let test = format!("#[test]\nfn {}()", &found[2]);
         assert!(source.contains(&test), "no test is named {}", &found[0]);
         named += 1;

@@ -1,88 +1,70 @@
 //! Installs the release archive as the documents describe it: unpack, link, complete, run, remove.
 
-use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::process::{Command, Output};
+use std::fs;
 
 use e2e::dist::Dist;
-use e2e::{repository, text, tool};
+use e2e::documents::fenced;
+use e2e::prelude::*;
+use e2e::tool;
 
-use crate::support::ok;
-
-/// Runs a script in bash. Our programs are not on PATH, except from the archive.
-fn bash(folder: &Path, script: &str) -> Output {
-    let path = format!(
-        "{}/bin:{}:/usr/bin:/bin",
-        folder.display(),
-        tool("kubectl").display()
-    );
-    Command::new("bash")
-        .args(["--norc", "-o", "pipefail", "-ec", script])
-        .current_dir(folder)
-        .env_clear()
-        .env("PATH", path)
-        .env("HOME", folder)
-        .output()
-        .unwrap()
-}
+use crate::support::serving;
 
 /// Replaces GitHub's program, which asks GitHub and Sigstore. This only checks its arguments.
-const GH: &str = r#"#!/bin/sh
-[ $# = 5 ] && [ "$1 $2 $4 $5" = "attestation verify --repo etcdbackup/etcdbackup" ] && test -s "$3"
-"#;
+const GH: &str = r#"gh() {
+    [ $# = 5 ] && [ "$1 $2 $4 $5" = "attestation verify --repo etcdbackup/etcdbackup" ] && test -s "$3"
+}"#;
+
+/// Creates a world whose home directory has the downloaded files, and no talosconfig.
+fn downloaded(dist: &Dist) -> World {
+    let world = serving();
+    world.forget_ca();
+    for file in [dist.archive(), dist.folder.join("SHA256SUMS")] {
+        fs::copy(&file, world.folder.path().join(file.file_name().unwrap())).unwrap();
+    }
+    world
+}
+
+/// Runs a script that finds our programs only after it has installed them.
+fn as_new_user(world: &World, script: &str) -> Assert {
+    world.run(&format!(
+        "PATH=~/.local/bin:~/bin:$TOOLS/kubectl:/usr/bin:/bin\n{script}"
+    ))
+}
 
 /// The commands in a document that use the archive. The interop test `krew` runs those with krew.
 fn commands(document: &str) -> Vec<String> {
-    let blocks = e2e::documents::fenced(document, "").into_iter();
-    let mine = blocks.filter(|block| {
-        let elsewhere = ["krew index", "krew install", "cargo install", "…"];
-        let is_run = ["etcdbackup", "SHA256SUMS"]
-            .iter()
-            .any(|word| block.contains(word));
-        is_run && !elsewhere.iter().any(|word| block.contains(word))
-    });
-    let without_krew = |block: String| {
-        let lines = block.lines().filter(|line| !line.contains(" krew "));
-        lines.map(|line| format!("{line}\n")).collect()
-    };
-    mine.map(without_krew).collect()
+    let mentions = |block: &str, words: &[&str]| words.iter().any(|word| block.contains(word));
+
+    fenced(document, "")
+        .iter()
+        .filter(|block| mentions(block, &["etcdbackup", "SHA256SUMS"]))
+        .filter(|block| !mentions(block, &["krew index", "krew install", "cargo install", "…"]))
+        .map(|block| {
+            block
+                .lines()
+                .filter(|line| !line.contains(" krew "))
+                .map(in_its_shell)
+                .collect::<Vec<_>>()
+                .join("\n")
+        })
+        .collect()
 }
 
-/// Runs lines for zsh and fish in those shells.
-fn in_their_shells(block: &str) -> String {
-    let lines = block.lines().map(|line| {
-        let bare = line.split(" #").next().unwrap_or_default().trim();
-        if bare.contains("completion zsh") {
-            let (zsh, root) = (tool("zsh/zsh"), tool("zsh/root"));
-            let setup = format!(
-                "module_path=({0}/usr/lib/*/zsh/*(N)); fpath=({0}/usr/share/zsh/functions/**/*(/N))",
-                root.display()
-            );
-            let typed = format!("{setup}; autoload -Uz compinit; compinit -u -D; {bare}");
-            return format!("{} -fc '{typed}'\n", zsh.display());
-        }
-        if bare.contains("completion fish") {
-            return format!("{} --no-config -c '{bare}'\n", tool("fish/fish").display());
-        }
-        format!("{line}\n")
-    });
-    lines.collect()
-}
-
-/// Runs the commands in a new home directory with the downloaded files.
-fn run_all(dist: &Dist, home: &Path, blocks: &[String]) {
-    std::fs::create_dir(home).unwrap();
-    for file in [dist.archive(), dist.folder.join("SHA256SUMS")] {
-        std::fs::copy(&file, home.join(file.file_name().unwrap())).unwrap();
-    }
-    std::fs::create_dir(home.join("bin")).unwrap();
-    std::fs::write(home.join("bin/gh"), GH).unwrap();
-    std::fs::set_permissions(home.join("bin/gh"), Permissions::from_mode(0o755)).unwrap();
-    for block in blocks {
-        let script = format!("export PATH=~/.local/bin:$PATH\n{}", in_their_shells(block));
-        let output = bash(home, &script);
-        assert!(output.status.success(), "{block}\n{}", text(&output.stderr));
+/// Hands a line for zsh or fish to that shell.
+fn in_its_shell(line: &str) -> String {
+    let command = line.split(" #").next().unwrap().trim();
+    if command.contains("completion zsh") {
+        format!(
+            "$TOOLS/zsh/zsh -fc 'module_path=({root}/usr/lib/*/zsh/*(N))
+                fpath=({root}/usr/share/zsh/functions/**/*(/N))
+                autoload -Uz compinit; compinit -u -D
+                {command}'",
+            root = tool("zsh/root").display()
+        )
+    } else if command.contains("completion fish") {
+        format!("$TOOLS/fish/fish --no-config -c '{command}'")
+    } else {
+        line.to_owned()
     }
 }
 
@@ -90,59 +72,64 @@ fn run_all(dist: &Dist, home: &Path, blocks: &[String]) {
 fn documented_archive_commands_run_as_written() {
     let folder = tempfile::tempdir().unwrap();
     let dist = Dist::pack(folder.path());
-    let all = commands("docs/install-programs.md");
-    assert_eq!(all.len(), 5, "{all:?}");
-    let home = folder.path().join("install-programs");
-    run_all(&dist, &home, &all);
-    assert!(!home.join(".local/bin/kubectl-etcdbackup").exists());
-    let mut first = commands("README.md");
-    first.retain(|block| block.contains("tar -xzf"));
-    assert_eq!(first.len(), 1, "{first:?}");
-    let home = folder.path().join("readme");
-    run_all(&dist, &home, &first);
-    assert!(home.join(".local/bin/kubectl-etcdbackup").exists());
+
+    let world = downloaded(&dist);
+    let page = commands("docs/install-programs.md");
+    assert_eq!(page.len(), 5, "{page:?}");
+    for block in page {
+        as_new_user(&world, &format!("{GH}\n{block}")).success();
+    }
+    assert!(!world.path(".local/bin/kubectl-etcdbackup").exists());
+
+    let world = downloaded(&dist);
+    let mut readme = commands("README.md");
+    readme.retain(|block| block.contains("tar -xzf"));
+    assert_eq!(readme.len(), 1, "{readme:?}");
+    as_new_user(&world, &readme[0]).success();
+    assert!(world.path(".local/bin/kubectl-etcdbackup").exists());
 }
 
 #[test]
+#[ignore = "like documented_archive_commands_run_as_written"]
 fn an_archive_can_be_unpacked_linked_run_and_removed() {
     let folder = tempfile::tempdir().unwrap();
-    let dist = Dist::pack(folder.path());
-    let check = format!(
-        "cd {} && sha256sum --check --strict SHA256SUMS",
-        dist.folder.display()
-    );
-    let checked = bash(folder.path(), &check);
-    ok(&checked);
-    assert_eq!(text(&checked.stdout).lines().count(), 1);
-    let snapshot = repository().join("tests/fixtures/after.snap.zst");
-    let snapshot = zstd::decode_all(&*std::fs::read(snapshot).unwrap()).unwrap();
-    std::fs::write(folder.path().join("db.snapshot"), snapshot).unwrap();
-    let user = format!(
-        "mkdir unpacked bin && tar -xzf {archive} -C unpacked && test -s unpacked/LICENSE
+    let world = downloaded(&Dist::pack(folder.path()));
+    fs::write(world.path("db.snapshot"), e2e::kubernetes::fixture("after")).unwrap();
+
+    world
+        .run("sha256sum --check --strict SHA256SUMS")
+        .success()
+        .stdout(contains("\n").count(1));
+
+    let script = r#"
+        mkdir unpacked bin
+        tar -xzf etcdbackup-*.tar.gz -C unpacked
+        test -s unpacked/LICENSE
+        test -s unpacked/talosctl-snapshot-take.1
         unpacked/etcdbackup talosctl-snapshot-take --version
-        unpacked/etcdbackup link --dir unpacked && unpacked/talosctl-snapshot-take --version
-        unpacked/etcdbackup link --dir bin && etcdbackup now --help
+        unpacked/etcdbackup link --dir unpacked
+        unpacked/talosctl-snapshot-take --version
+
+        unpacked/etcdbackup link --dir bin
+        etcdbackup now --help
         kubectl plugin list --name-only
         kubectl etcdbackup --version
         talosctl-snapshot-inspect status db.snapshot
+
         kubectl __complete etcdbackup pru 2>/dev/null
         source unpacked/talosctl-snapshot-inspect.bash
-        COMP_LINE='talosctl-snapshot-inspect sta' COMP_POINT=29 _etcdbackup_talosctl_snapshot_inspect talosctl-snapshot-inspect sta
-        echo \"<${{COMPREPLY[*]}}>\"
-        test -s unpacked/talosctl-snapshot-take.1
+        COMP_LINE='talosctl-snapshot-inspect sta' COMP_POINT=29
+        _etcdbackup_talosctl_snapshot_inspect talosctl-snapshot-inspect sta
+        echo "<${COMPREPLY[*]}>"
+
         kubectl etcdbackup link --dir bin --remove
-        test -z \"$(ls -A bin)\" && rm -r unpacked bin",
-        archive = dist.archive().display()
-    );
-    let used = bash(folder.path(), &user);
-    ok(&used);
-    let shown = text(&used.stdout);
-    for said in ["kubectl-etcdbackup\n", "prune\t", "<status>"] {
-        assert!(shown.contains(said), "`{said}` is not in {shown}");
-    }
-    let warnings = text(&used.stderr);
-    assert!(
-        !warnings.contains("overshadowed") && !warnings.contains("not executable"),
-        "{warnings}"
-    );
+        rmdir bin
+        rm -r unpacked"#;
+    as_new_user(&world, script)
+        .success()
+        .stdout(contains("kubectl-etcdbackup\n"))
+        .stdout(contains("prune\t"))
+        .stdout(contains("<status>"))
+        .stderr(contains("overshadowed").not())
+        .stderr(contains("not executable").not());
 }

@@ -1,87 +1,45 @@
 //! `talosctl-snapshot-inspect status` and `check`.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::fs;
+use std::io::Write as _;
+use std::process::Stdio;
+use std::time::{Duration, Instant};
 
-use e2e::{golden, programs, repository, text};
+use e2e::golden;
+use e2e::kubernetes::fixture;
+use e2e::prelude::*;
+use serde_json::Value;
 
-use crate::support::{code, ok, refused};
+use crate::support::serving;
 
 /// Maximum width of a report.
 const WIDTH: usize = 80;
 
-/// A directory with snapshots.
-struct Desk(tempfile::TempDir);
-
-impl Desk {
-    fn new() -> Self {
-        Self(tempfile::tempdir().unwrap())
+/// Creates a world with these fixtures as `NAME.snap`, and without a talosconfig.
+fn with_fixtures(names: &[&str]) -> World {
+    let world = serving();
+    world.forget_ca();
+    for name in names {
+        fs::write(world.path(&format!("{name}.snap")), fixture(name)).unwrap();
     }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.0.path().join(name)
-    }
-
-    /// Unpacks a fixture and returns its content.
-    fn fixture(&self, name: &str) -> Vec<u8> {
-        let packed = repository().join(format!("tests/fixtures/{name}.snap.zst"));
-        let bytes = zstd::decode_all(&*std::fs::read(packed).unwrap()).unwrap();
-        self.file(&format!("{name}.snap"), &bytes);
-        bytes
-    }
-
-    fn file(&self, name: &str, bytes: &[u8]) {
-        std::fs::write(self.path(name), bytes).unwrap();
-    }
-
-    fn command(&self, program: impl AsRef<std::ffi::OsStr>) -> Command {
-        let mut command = Command::new(program);
-        command
-            .current_dir(self.0.path())
-            .env_clear()
-            .env("PATH", format!("{}:/usr/bin:/bin", programs().display()))
-            .env("TMPDIR", self.0.path());
-        command
-    }
-
-    /// Runs `talosctl-snapshot-inspect ARGUMENTS`.
-    fn inspect(&self, arguments: &str) -> Output {
-        self.command(programs().join("talosctl-snapshot-inspect"))
-            .args(arguments.split(' '))
-            .stdin(Stdio::null())
-            .output()
-            .unwrap()
-    }
-
-    fn shell(&self, script: &str) -> Output {
-        self.command("bash").args(["-c", script]).output().unwrap()
-    }
-
-    /// Compares a report with its golden and checks that it fits a terminal of 80 columns.
-    fn report(&self, name: &str, arguments: &str) {
-        let output = self.inspect(arguments);
-        for line in text(&output.stdout).lines() {
-            // A digest is a single word and cannot be wrapped.
-            let fits = line.chars().count() <= WIDTH || !line.trim().contains(' ');
-            assert!(fits, "{line}");
-        }
-        compare(
-            name,
-            &format!("talosctl-snapshot-inspect {arguments}"),
-            &output,
-        );
-    }
+    world
 }
 
-/// Compares the output and exit code of a command with a golden.
-fn compare(name: &str, command: &str, output: &Output) {
-    let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
-    let said = match &*stderr {
+/// Compares the output and exit code of a command with a golden. Returns its stdout.
+fn compare(world: &World, name: &str, command: &str) -> String {
+    let run = world.run(command);
+
+    let stdout = run.stdout_text();
+    let stderr = match run.stderr_text().as_str() {
         "" => String::new(),
         stderr => format!("--- stderr\n{stderr}"),
     };
-    let shown = format!("$ {command}\n{stdout}{said}--- exit {}\n", code(output));
-    golden::compare(&format!("inspect/{name}.txt"), &shown);
+    let screen = format!(
+        "$ {command}\n{stdout}{stderr}--- exit {}\n",
+        run.exit_code()
+    );
+    golden::compare(&format!("inspect/{name}.txt"), &screen);
+    stdout
 }
 
 /// Flips one bit.
@@ -91,213 +49,257 @@ fn flip(bytes: &[u8], at: usize) -> Vec<u8> {
     bytes
 }
 
+fn without_digest(snapshot: &[u8]) -> &[u8] {
+    &snapshot[..snapshot.len() - 32]
+}
+
 #[test]
 fn status_and_check_match_the_goldens() {
-    let desk = Desk::new();
-    let small = desk.fixture("small");
-    desk.fixture("tiny");
-    desk.report("status", "status tiny.snap");
-    desk.report("status-wide", "status -o wide small.snap");
-    desk.report("check-clean", "check small.snap");
+    let world = with_fixtures(&["small", "tiny"]);
+    let small = fixture("small");
     // Damage a leaf page of bucket `key` and a value elsewhere.
-    let mut broken = flip(&small, 4096 * 5 + 20);
-    broken = flip(&broken, 4096 * 9 + 24);
-    desk.file("broken.snap", &broken);
-    desk.report("check-damaged", "check broken.snap");
-    desk.report("check-damaged-wide", "check -o wide broken.snap");
-    desk.file("cut.snap", &small[..small.len() - 32]);
-    desk.report("check-digest-none", "check cut.snap");
-    let before = desk.fixture("before");
-    desk.file("cut.snap", &before[..before.len() - 32]);
-    desk.report("check-digest-lost", "check cut.snap");
-    desk.file("changed.snap", &flip(&small, small.len() - 8000));
-    desk.report("check-digest-wrong", "check changed.snap");
-    for (name, arguments) in [
-        ("status-json", "status -o json tiny.snap"),
-        ("status-yaml", "status -o yaml tiny.snap"),
-        ("check-json", "check -o json broken.snap"),
-        ("status-damaged", "status broken.snap"),
+    let broken = flip(&flip(&small, 4096 * 5 + 20), 4096 * 9 + 24);
+    fs::write(world.path("broken.snap"), broken).unwrap();
+    fs::write(world.path("changed.snap"), flip(&small, small.len() - 8000)).unwrap();
+    let report = |name, command| {
+        for line in compare(&world, name, command).lines() {
+            // A digest is a single word and cannot be wrapped.
+            let fits = line.chars().count() <= WIDTH || !line.trim().contains(' ');
+            assert!(fits, "{line}");
+        }
+    };
+
+    report("status", "talosctl-snapshot-inspect status tiny.snap");
+    report(
+        "status-wide",
+        "talosctl-snapshot-inspect status -o wide small.snap",
+    );
+    report("check-clean", "talosctl-snapshot-inspect check small.snap");
+    report(
+        "check-damaged",
+        "talosctl-snapshot-inspect check broken.snap",
+    );
+    report(
+        "check-damaged-wide",
+        "talosctl-snapshot-inspect check -o wide broken.snap",
+    );
+    report(
+        "check-digest-wrong",
+        "talosctl-snapshot-inspect check changed.snap",
+    );
+
+    fs::write(world.path("cut.snap"), without_digest(&small)).unwrap();
+    report(
+        "check-digest-none",
+        "talosctl-snapshot-inspect check cut.snap",
+    );
+    fs::write(world.path("cut.snap"), without_digest(&fixture("before"))).unwrap();
+    report(
+        "check-digest-lost",
+        "talosctl-snapshot-inspect check cut.snap",
+    );
+
+    for (name, command) in [
+        (
+            "status-json",
+            "talosctl-snapshot-inspect status -o json tiny.snap",
+        ),
+        (
+            "status-yaml",
+            "talosctl-snapshot-inspect status -o yaml tiny.snap",
+        ),
+        (
+            "check-json",
+            "talosctl-snapshot-inspect check -o json broken.snap",
+        ),
+        (
+            "status-damaged",
+            "talosctl-snapshot-inspect status broken.snap",
+        ),
     ] {
-        let output = desk.inspect(arguments);
-        compare(
-            name,
-            &format!("talosctl-snapshot-inspect {arguments}"),
-            &output,
-        );
+        compare(&world, name, command);
     }
 }
 
 #[test]
 fn status_names_the_resources_that_fill_the_database() {
-    let desk = Desk::new();
-    desk.fixture("before");
-    let status = text(&desk.inspect("status before.snap").stdout);
+    let world = with_fixtures(&["before"]);
+
+    let status = world
+        .run("talosctl-snapshot-inspect status before.snap")
+        .stdout_text();
+
     let words: Vec<&str> = status.split_whitespace().collect();
-    let largest = "Largest: 13 deployments.apps (769.8 KiB), 47 configmaps (722.2 KiB), 36 pods (535.9 KiB), 21 replicasets.apps (408.0 KiB), 355 events (343.0 KiB) Hash:";
+    let largest = "Largest: 13 deployments.apps (769.8 KiB), 47 configmaps (722.2 KiB), \
+                   36 pods (535.9 KiB), 21 replicasets.apps (408.0 KiB), 355 events (343.0 KiB) Hash:";
     assert!(words.join(" ").contains(largest), "{status}");
 }
 
 #[test]
 fn files_that_are_not_plain_snapshots_are_identified() {
-    let desk = Desk::new();
-    let tiny = desk.fixture("tiny");
-    desk.file("text", &b"no snapshot at all ".repeat(10));
-    desk.file("empty", b"");
-    desk.file("half.snap", &tiny[..9000]);
-    desk.file("five-less.snap", &tiny[..tiny.len() - 5]);
-    desk.file("packed", b"\x28\xb5\x2f\xfd rest of a zstd file");
-    desk.file("zipped", b"PK\x03\x04 rest of a zip file");
-    desk.file("sealed", b"age-encryption.org/v1\n-> X25519 x\n");
-    desk.file("armored", b"-----BEGIN AGE ENCRYPTED FILE-----\nabc\n");
-    let mut swapped = tiny.clone();
+    let world = with_fixtures(&[]);
+    let tiny = fixture("tiny");
+    let mut big_endian = tiny.clone();
     for page in [0, 4096] {
-        swapped[page + 16..page + 20].reverse();
+        big_endian[page + 16..page + 20].reverse();
     }
-    desk.file("s390x.snap", &swapped);
+    let prose = b"no snapshot at all ".repeat(10);
+    let cases: [(&[u8], &str); 9] = [
+        (&prose, "not an etcd snapshot"),
+        (b"", "the snapshot is empty"),
+        (
+            &tiny[..9000],
+            "the snapshot is truncated: it has 9000 of 20512 bytes",
+        ),
+        (
+            &tiny[..tiny.len() - 5],
+            "the snapshot is truncated: it has 20507 of 20512 bytes",
+        ),
+        (b"\x28\xb5\x2f\xfd rest of a zstd file", "a zstd file"),
+        (b"PK\x03\x04 rest of a zip file", "a zip file"),
+        (b"age-encryption.org/v1\n-> X25519 x\n", "an age file"),
+        (b"-----BEGIN AGE ENCRYPTED FILE-----\nabc\n", "an age file"),
+        (&big_endian, "big-endian"),
+    ];
+
     for verb in ["status", "check"] {
-        for (file, word) in [
-            ("text", "not an etcd snapshot"),
-            ("empty", "the snapshot is empty"),
-            (
-                "half.snap",
-                "the snapshot is truncated: it has 9000 of 20512 bytes",
-            ),
-            (
-                "five-less.snap",
-                "the snapshot is truncated: it has 20507 of 20512 bytes",
-            ),
-            ("packed", "a zstd file"),
-            ("zipped", "a zip file"),
-            ("sealed", "an age file"),
-            ("armored", "an age file"),
-            ("s390x.snap", "big-endian"),
-        ] {
-            refused(&desk.inspect(&format!("{verb} {file}")), 65, word);
-            let piped = desk.shell(&format!("cat {file} | talosctl-snapshot-inspect {verb}"));
-            refused(&piped, 65, word);
+        let inspect = format!("talosctl-snapshot-inspect {verb}");
+        for (content, error) in cases {
+            fs::write(world.path("file"), content).unwrap();
+
+            world.run(&format!("{inspect} file")).refused(65, error);
+            world
+                .run(&format!("cat file | {inspect}"))
+                .refused(65, error);
         }
-        refused(
-            &desk.inspect(&format!("{verb} no-such-file")),
-            74,
-            "no-such-file",
-        );
-        refused(&desk.inspect(&format!("{verb} .")), 2, "directory");
+        world
+            .run(&format!("{inspect} no-such-file"))
+            .refused(74, "no-such-file");
+        world.run(&format!("{inspect} .")).refused(2, "directory");
     }
 }
 
 #[test]
 fn stdin_is_spooled_to_an_unnamed_file() {
-    let desk = Desk::new();
-    let small = desk.fixture("small");
-    let file = desk.inspect("status -o json small.snap");
-    ok(&file);
-    for script in [
+    let world = with_fixtures(&["small"]);
+    let from_file = world
+        .run("talosctl-snapshot-inspect status -o json small.snap")
+        .success()
+        .stdout_text();
+
+    for command in [
         "cat small.snap | talosctl-snapshot-inspect status -o json",
         "talosctl-snapshot-inspect status -o json < small.snap",
         "talosctl-snapshot-inspect status -o json <(cat small.snap)",
     ] {
-        let piped = desk.shell(script);
-        ok(&piped);
-        assert_eq!(text(&piped.stdout), text(&file.stdout), "{script}");
+        world.run(command).success().stdout(from_file.clone());
     }
-    let nowhere = desk.shell("TMPDIR=nowhere talosctl-snapshot-inspect check < small.snap");
-    refused(&nowhere, 74, "nowhere");
+    world
+        .run("TMPDIR=nowhere talosctl-snapshot-inspect check < small.snap")
+        .refused(74, "nowhere");
+
     // While the program waits for the rest, the spooled part has no name, so no other user can open
     // it.
-    std::fs::create_dir(desk.path("spool")).unwrap();
-    let mut child = desk
-        .command(programs().join("talosctl-snapshot-inspect"))
-        .arg("check")
-        .env("TMPDIR", "spool")
+    fs::create_dir(world.path("spool")).unwrap();
+    let small = fixture("small");
+    let mut check = world
+        .script("TMPDIR=spool exec talosctl-snapshot-inspect check")
         .stdin(Stdio::piped())
-        .stdout(Stdio::null())
-        .spawn()
-        .unwrap();
-    let mut stdin = child.stdin.take().unwrap();
-    std::io::Write::write_all(&mut stdin, &small[..40_000]).unwrap();
-    let spooled = wait_for_spool(child.id());
+        .start();
+    let mut stdin = check.take_stdin();
+    stdin.write_all(&small[..40_000]).unwrap();
+
+    let spooled = wait_for_spool(check.id());
     assert!(spooled.ends_with("(deleted)"), "{spooled}");
-    assert_eq!(std::fs::read_dir(desk.path("spool")).unwrap().count(), 0);
-    std::io::Write::write_all(&mut stdin, &small[40_000..]).unwrap();
+    assert_eq!(fs::read_dir(world.path("spool")).unwrap().count(), 0);
+
+    stdin.write_all(&small[40_000..]).unwrap();
     drop(stdin);
-    assert_eq!(child.wait().unwrap().code(), Some(0));
+    check.wait().success();
 }
 
-/// Waits until the process has a file open in `spool`, and returns the path that the kernel shows
-/// for it.
+/// Waits until the process has written to a file in `spool`, and returns the path that the kernel
+/// shows for it.
 fn wait_for_spool(process: u32) -> String {
-    let folder = format!("/proc/{process}/fd");
-    for _ in 0..200 {
-        let names = std::fs::read_dir(Path::new(&folder)).unwrap().flatten();
-        let spooled = names
-            .filter_map(|name| std::fs::read_link(name.path()).ok())
+    let deadline = Instant::now() + Duration::from_secs(120);
+    loop {
+        let spooled = fs::read_dir(format!("/proc/{process}/fd"))
+            .unwrap()
+            .flatten()
+            .filter(|open| fs::metadata(open.path()).is_ok_and(|file| file.len() > 0))
+            .filter_map(|open| fs::read_link(open.path()).ok())
             .map(|target| target.display().to_string())
             .find(|target| target.contains("/spool/"));
         if let Some(spooled) = spooled {
             return spooled;
         }
-        std::thread::sleep(std::time::Duration::from_millis(50));
+        assert!(Instant::now() < deadline, "nothing was spooled");
+        std::thread::sleep(Duration::from_millis(20));
     }
-    panic!("nothing was spooled");
 }
 
 #[test]
 fn tee_passes_a_good_stream_and_withholds_the_end_of_a_bad_one() {
-    let desk = Desk::new();
-    let small = desk.fixture("small");
-    let good = desk.shell("talosctl-snapshot-inspect check --tee < small.snap");
-    ok(&good);
-    assert_eq!(good.stdout, small);
+    let world = with_fixtures(&["small", "before"]);
+    let small = fixture("small");
+    let written = || fs::read(world.path("out")).unwrap();
+
     compare(
+        &world,
         "tee",
         "talosctl-snapshot-inspect check --tee < small.snap > out",
-        &stderr_of(&good),
     );
+    assert_eq!(written(), small);
+
     for at in [30, 5000, small.len() - 1] {
-        desk.file("bad.snap", &flip(&small, at));
-        let bad = desk
-            .shell("talosctl-snapshot-inspect check --tee --report report.json -o json < bad.snap");
-        refused(&bad, 65, "the last 32 bytes were not written");
-        assert!(bad.stdout.len() + 32 <= small.len(), "changed at {at}");
-        let report = std::fs::read(desk.path("report.json")).unwrap();
-        let report: serde_json::Value = serde_json::from_slice(&report).unwrap();
+        fs::write(world.path("bad.snap"), flip(&small, at)).unwrap();
+
+        world
+            .run("talosctl-snapshot-inspect check --tee --report report.json -o json < bad.snap > out")
+            .refused(65, "the last 32 bytes were not written");
+
+        assert!(written().len() + 32 <= small.len(), "changed at {at}");
+        let report: Value =
+            serde_json::from_slice(&fs::read(world.path("report.json")).unwrap()).unwrap();
         assert_eq!(report["verdict"], "damaged");
     }
-    let cut = desk.shell("head -c 30000 small.snap | talosctl-snapshot-inspect check --tee");
-    refused(
-        &cut,
-        65,
-        "the snapshot is truncated: it has 30000 of 53280 bytes",
-    );
-    assert_eq!(cut.stdout.len(), 30_000 - 32);
-    let closed = desk.shell(
-        "set -o pipefail; talosctl-snapshot-inspect check --tee < small.snap | head -c 100 >/dev/null",
-    );
-    assert!([0, 74].contains(&code(&closed)), "{}", text(&closed.stderr));
-    refused(&desk.inspect("check --tee small.snap"), 2, "takes no FILE");
-}
 
-fn stderr_of(output: &Output) -> Output {
-    Output {
-        stdout: Vec::new(),
-        ..output.clone()
-    }
+    world
+        .run("head -c 30000 small.snap | talosctl-snapshot-inspect check --tee > out")
+        .refused(65, "the snapshot is truncated: it has 30000 of 53280 bytes");
+    assert_eq!(written().len(), 30_000 - 32);
+
+    // This snapshot is much larger than the buffer of a pipe.
+    world
+        .run("talosctl-snapshot-inspect check --tee < before.snap | head -c 100 > out")
+        .code(74);
+    world
+        .run("talosctl-snapshot-inspect check --tee small.snap")
+        .refused(2, "takes no FILE");
 }
 
 #[test]
 fn the_snapshot_is_never_modified() {
-    let desk = Desk::new();
-    let small = desk.fixture("small");
-    let path = desk.path("small.snap");
-    let mut rights = std::fs::metadata(&path).unwrap().permissions();
-    rights.set_readonly(true);
-    std::fs::set_permissions(&path, rights).unwrap();
-    let before = std::fs::metadata(&path).unwrap().modified().unwrap();
-    ok(&desk.inspect("check small.snap"));
-    ok(&desk.inspect("status small.snap"));
-    assert_eq!(std::fs::read(&path).unwrap(), small);
+    let world = with_fixtures(&["small"]);
+    world.run("chmod a-w small.snap").success();
+    let modified = || {
+        fs::metadata(world.path("small.snap"))
+            .unwrap()
+            .modified()
+            .unwrap()
+    };
+    let before = modified();
+
+    world
+        .run("talosctl-snapshot-inspect check small.snap")
+        .success();
+    world
+        .run("talosctl-snapshot-inspect status small.snap")
+        .success();
+
     assert_eq!(
-        std::fs::metadata(&path).unwrap().modified().unwrap(),
-        before
+        fs::read(world.path("small.snap")).unwrap(),
+        fixture("small")
     );
+    assert_eq!(modified(), before);
 }

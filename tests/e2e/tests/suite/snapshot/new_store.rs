@@ -1,17 +1,15 @@
 //! A restore uploads a rewritten store. It is checked first, and a drill compares etcd with the backup.
 
-use std::fs::{self, Permissions};
-use std::os::unix::fs::{PermissionsExt, symlink};
+use std::fs;
 
 use e2e::etcd::Etcd;
-use e2e::terminal::Terminal;
-use e2e::{World, text, tool};
+use e2e::prelude::*;
 use etcd_snapshot::etcd::{KeyValue, Revision};
 use etcd_snapshot::store_writer::{Decision, StoreWriter};
 use jiff::Timestamp;
 
 use crate::recovery::steps::{backed_up, changes, forget};
-use crate::support::{code, ok, refused, serving};
+use crate::support::serving;
 
 const NOW: &str = "2027-12-17T00:00:00Z";
 
@@ -19,7 +17,8 @@ const NOW: &str = "2027-12-17T00:00:00Z";
 fn with_snapshot() -> World {
     let etcd = Etcd::start("3.5", &[]);
     etcd.put_all((0..50).map(|number| (format!("/app/masterleases/{number}"), "data".to_owned())));
-    etcd.ctl(&["put", "/registry/masterleases/10.0.0.2", "address"]);
+    etcd.run("etcdctl put /registry/masterleases/10.0.0.2 address")
+        .success();
 
     let world = serving();
     fs::copy(etcd.save("db.snapshot"), world.path("db.snapshot")).unwrap();
@@ -44,24 +43,17 @@ fn forge(world: &World, snapshot: &[u8], old: &[u8], new: &[u8]) {
     }
     fs::write(world.path("db.snapshot"), &pages).unwrap();
 
-    let digest = text(&world.shell("sha256sum db.snapshot").stdout);
+    let digest = world.run("sha256sum db.snapshot").success().stdout_text();
     pages.extend((0..32).map(|byte| u8::from_str_radix(&digest[2 * byte..][..2], 16).unwrap()));
     fs::write(world.path("db.snapshot"), pages).unwrap();
 }
 
 #[test]
 fn a_drill_accounts_for_every_key_of_the_backup() {
-    let world = with_snapshot();
-    let etcd = tool("etcd-3.5/etcd").display().to_string();
-
-    let drilled = world.ours(
-        "talosctl-snapshot-inspect",
-        &["drill", "db.snapshot", "--etcd", &etcd],
-    );
-
-    ok(&drilled);
-    let shown = text(&drilled.stdout);
-    assert!(shown.contains("50 of 51 as in the backup"), "{shown}");
+    with_snapshot()
+        .run("talosctl-snapshot-inspect drill db.snapshot --etcd $TOOLS/etcd-3.5/etcd")
+        .success()
+        .stdout(contains("50 of 51 as in the backup"));
 }
 
 /// The number of keys is right, so only a comparison with the backup shows which one is wrong.
@@ -75,22 +67,25 @@ fn a_drill_names_a_key_that_etcd_serves_with_another_value() {
     });
     fs::write(world.path("faulty"), faulty).unwrap();
 
-    let script = format!(
-        "#!/bin/sh\n[ \"$2\" != restore ] || cp {} \"$3\"\nexec {} \"$@\"\n",
-        world.path("faulty").display(),
-        tool("etcd-3.5/etcdutl").display()
-    );
-    fs::write(world.path("etcdutl"), script).unwrap();
-    fs::set_permissions(world.path("etcdutl"), Permissions::from_mode(0o755)).unwrap();
-    symlink(tool("etcd-3.5/etcd"), world.path("etcd")).unwrap();
+    // The drill uses the etcdutl next to etcd. This one restores the faulty store instead.
+    world
+        .run(
+            r#"ln -s $TOOLS/etcd-3.5/etcd etcd
+            cat > etcdutl <<EOF
+#!/bin/sh
+[ "\$2" != restore ] || cp $PWD/faulty "\$3"
+exec $TOOLS/etcd-3.5/etcdutl "\$@"
+EOF
+            chmod +x etcdutl"#,
+        )
+        .success();
 
-    let drilled = world.shell(&format!(
-        "ETCDBACKUP_TEST_CLOCK={NOW} talosctl-snapshot-inspect drill db.snapshot --etcd $PWD/etcd"
-    ));
-
-    let shown = text(&drilled.stdout) + &text(&drilled.stderr);
-    assert_eq!(code(&drilled), 1, "{shown}");
-    assert!(shown.contains("`/app/masterleases/7`"), "{shown}");
+    world
+        .script("talosctl-snapshot-inspect drill db.snapshot --etcd $PWD/etcd 2>&1")
+        .env("ETCDBACKUP_TEST_CLOCK", NOW)
+        .assert()
+        .code(1)
+        .stdout(contains("`/app/masterleases/7`"));
 }
 
 #[test]
@@ -100,15 +95,19 @@ fn pull_writes_no_store_that_fails_its_check() {
     // No key can have version 0.
     let [intact, impossible] = [b"\x20\x01\x2a\x07address", b"\x20\x00\x2a\x07address"];
     forge(&world, &snapshot, intact, impossible);
-    ok(&world.shell("talosctl-snapshot-push -f db.snapshot s3://backups/prod -R recipients.txt"));
+    world
+        .run("talosctl-snapshot-push -f db.snapshot s3://backups/prod -R recipients.txt")
+        .success();
 
     for output in ["-o bumped", ""] {
-        let pulled = world.shell(&format!(
-            "talosctl-snapshot-pull s3://backups/prod -i key.txt --bump-revision {output}"
-        ));
+        world
+            .run(&format!(
+                "talosctl-snapshot-pull s3://backups/prod -i key.txt --bump-revision {output}"
+            ))
+            .refused(65, "impossible revisions")
+            .stdout("");
 
-        refused(&pulled, 65, "impossible revisions");
-        assert!(pulled.stdout.is_empty() && !world.path("bumped").exists());
+        assert!(!world.path("bumped").exists());
     }
 }
 
@@ -126,15 +125,11 @@ fn a_snapshot_that_cannot_be_rewritten_is_noticed_before_the_wipe() {
     }
     forget(&world);
 
-    let wipe = world.shell(&format!(
-        "talosctl-recover-wipe -n {} --restore-from db.snapshot --dry-run",
-        world.talos.address(0)
-    ));
-    let warnings = text(&wipe.stderr);
-    assert!(warnings.contains("--keep-revision"), "{warnings}");
+    world
+        .run("talosctl-recover-wipe -n $NODE1 --restore-from db.snapshot --dry-run")
+        .stderr(contains("--keep-revision"));
 
-    let (status, transcript) =
-        Terminal::start(&world, "talosctl-recover-guide", &["db.snapshot"]).end();
+    let (status, transcript) = world.terminal("talosctl-recover-guide db.snapshot").end();
     assert_eq!(status.code(), Some(65), "{transcript}");
     assert!(transcript.contains("--keep-revision"), "{transcript}");
     // This step comes before the wipe.

@@ -3,139 +3,144 @@
 mod accident;
 
 use e2e::documents::fenced;
-use e2e::{golden, text};
+use e2e::prelude::*;
+use e2e::{golden, quote};
 use kube_sim::Fault;
-use serde_json::Value as Json;
+use serde_json::Value;
 
-use crate::support::{code, ok, refused};
 use accident::Accident;
 
-const WEB: &[&str] = &["/web/"];
-const KEYS: &str = "--machine-config controlplane.yaml";
+const NO_WRITES: [&str; 0] = [];
 
-/// Compares the output of a command with a golden.
-fn shown(accident: &Accident, name: &str, arguments: &str, exit: i32) {
-    let output = accident.restore(arguments);
-    assert_eq!(code(&output), exit, "{}", text(&output.stderr));
-    let screen = format!(
-        "$ kubectl etcdbackup restore {arguments}\n{}{}",
-        text(&output.stdout),
-        text(&output.stderr)
-    );
-    let screen = golden::filtered(&accident.world, &screen);
+/// Compares the output of a successful command with a golden.
+fn compare(accident: &Accident, name: &str, command: &str) {
+    let shown = accident.run(command).success().all_text();
+
+    let screen = golden::filtered(&accident.world, &format!("$ {command}\n{shown}"));
     golden::compare(&format!("undelete/{name}.txt"), &screen);
 }
 
 #[test]
 fn a_deleted_namespace_comes_back_from_the_last_minutes() {
-    let accident = Accident::deleting(WEB);
-    shown(&accident, "plan", &format!("-n web {KEYS}"), 0);
-    assert_eq!(accident.writes(), [""; 0], "the plan changes nothing");
-    let applied = accident.restore(&format!("-n web --apply {KEYS}"));
-    ok(&applied);
-    let lines = text(&applied.stdout);
-    assert!(lines.starts_with("namespaces/web created\n"), "{lines}");
-    let read = r#"kubectl get "$(kubectl api-resources --namespaced --verbs=list -o name | paste -sd ,)" -n web -o json"#;
-    let backup = accident.world.shell(&format!(
-        "kubectl-etcdbackup open before.snapshot {KEYS} -- bash -c '{read}'"
-    ));
-    ok(&backup);
-    let backup: Json = serde_json::from_slice(&backup.stdout).unwrap();
-    let items = backup["items"].as_array().unwrap().iter();
-    // Controllers make some objects again themselves, such as `kube-root-ca.crt`.
-    let restored =
-        items.filter(|item| lines.contains(&format!("{} in web created\n", title(item))));
-    let restored: Vec<&Json> = restored.collect();
-    assert!(restored.len() > 40, "{}: {lines}", restored.len());
-    for item in restored {
-        check_restored(&accident, item);
+    let accident = Accident::deleting(&["/web/"]);
+    let restore = "kubectl etcdbackup restore -n web --machine-config controlplane.yaml";
+
+    compare(&accident, "plan", restore);
+    assert_eq!(accident.writes(), NO_WRITES, "the plan changes nothing");
+
+    let created = accident
+        .run(&format!("{restore} --apply"))
+        .success()
+        .stdout(starts_with("namespaces/web created\n"))
+        .stdout_text();
+
+    let get_all = r#"kubectl get "$(kubectl api-resources --namespaced --verbs=list -o name | paste -sd ,)" -n web -o json"#;
+    let backup = accident
+        .world
+        .run(&format!(
+            "kubectl-etcdbackup open before.snapshot --machine-config controlplane.yaml -- bash -c {}",
+            quote(get_all)
+        ))
+        .success()
+        .json();
+    let originals: Vec<&Value> = backup["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        // Controllers make some objects again themselves, such as `kube-root-ca.crt`.
+        .filter(|object| created.contains(&format!("{} in web created\n", title(object))))
+        .collect();
+    assert!(originals.len() > 40, "{}: {created}", originals.len());
+    for original in originals {
+        check_restored(&accident, original);
     }
-    // A second run has nothing to restore.
-    let writes = accident.writes().len();
-    let again = accident.restore(&format!("-n web --apply {KEYS}"));
-    ok(&again);
-    assert!(text(&again.stderr).contains("nothing to restore\n"));
-    assert_eq!(
-        (text(&again.stdout).as_str(), accident.writes().len()),
-        ("", writes)
-    );
+
+    let writes = accident.writes();
+    accident
+        .run(&format!("{restore} --apply"))
+        .success()
+        .stdout("")
+        .stderr(contains("nothing to restore\n"));
+    assert_eq!(accident.writes(), writes);
 }
 
 /// For example `deployments.apps/api`.
-fn title(item: &Json) -> String {
+fn title(object: &Value) -> String {
     format!(
         "{}/{}",
-        resource(item),
-        item["metadata"]["name"].as_str().unwrap()
+        resource(object),
+        object["metadata"]["name"].as_str().unwrap()
     )
 }
 
-fn resource(item: &Json) -> String {
-    let kind = item["kind"].as_str().unwrap().to_lowercase();
-    let group = item["apiVersion"].as_str().unwrap().split_once('/');
-    let plural = match kind.as_str() {
+fn resource(object: &Value) -> String {
+    let plural = match object["kind"].as_str().unwrap().to_lowercase().as_str() {
         "ingress" => "ingresses".to_owned(),
         "networkpolicy" => "networkpolicies".to_owned(),
         kind => format!("{kind}s"),
     };
-    group.map_or(plural.clone(), |(group, _)| format!("{plural}.{group}"))
+    match object["apiVersion"].as_str().unwrap().split_once('/') {
+        Some((group, _)) => format!("{plural}.{group}"),
+        None => plural,
+    }
 }
 
 /// Checks that the restored object has all fields of the original.
-fn check_restored(accident: &Accident, item: &Json) {
-    let resource = resource(item);
-    let metadata = &item["metadata"];
-    let namespace = metadata["namespace"].as_str().unwrap_or_default();
-    let name = metadata["name"].as_str().unwrap();
-    let live = accident.kubernetes.get(&resource, (namespace, name));
-    let live = live.unwrap_or_else(|| panic!("{resource}/{name} is missing"));
-    for field in item
-        .as_object()
-        .unwrap()
-        .keys()
-        .filter(|field| !["metadata", "status"].contains(&field.as_str()))
-    {
-        assert_eq!(live[field], item[field], "{resource}/{name}: {field}");
+fn check_restored(accident: &Accident, original: &Value) {
+    let title = title(original);
+    let namespace = original["metadata"]["namespace"]
+        .as_str()
+        .unwrap_or_default();
+    let name = original["metadata"]["name"].as_str().unwrap();
+    let live = accident
+        .kubernetes
+        .get(&resource(original), (namespace, name))
+        .unwrap_or_else(|| panic!("{title} is missing"));
+
+    for (field, value) in original.as_object().unwrap() {
+        if field != "metadata" && field != "status" {
+            assert_eq!(live[field], *value, "{title}: {field}");
+        }
     }
+
     // kubectl and controllers make these again.
-    let mut metadata = metadata.clone();
+    let mut metadata = original["metadata"].clone();
     if let Some(annotations) = metadata["annotations"].as_object_mut() {
         annotations.remove("kubectl.kubernetes.io/last-applied-configuration");
         annotations.remove("deployment.kubernetes.io/revision");
         if annotations.is_empty() {
-            metadata["annotations"] = Json::Null;
+            metadata["annotations"] = Value::Null;
         }
     }
     for field in ["labels", "annotations", "finalizers"] {
-        assert_eq!(
-            live["metadata"][field], metadata[field],
-            "{resource}/{name}: {field}"
-        );
+        assert_eq!(live["metadata"][field], metadata[field], "{title}: {field}");
     }
 }
 
 #[test]
 fn the_readme_shows_deleted_objects() {
-    let command = "kubectl etcdbackup restore ";
-    let blocks = fenced("README.md", "");
-    let mut arguments = blocks
-        .iter()
-        .filter_map(|block| block.strip_prefix(command));
     let accident = Accident::deleting(&["/deployments/web/"]);
-    let output = accident.restore(arguments.next().unwrap());
-    ok(&output);
-    let rows = text(&output.stdout).matches("deployments.apps/").count();
-    assert_eq!(rows, 8, "{}", text(&output.stdout));
+    let block = fenced("README.md", "")
+        .into_iter()
+        .find(|block| block.starts_with("kubectl etcdbackup restore "))
+        .unwrap();
+
+    accident
+        .run(&block)
+        .success()
+        .stdout(contains("deployments.apps/").count(8));
 }
 
 #[test]
 fn custom_resources_come_back_with_their_definition() {
     let accident = Accident::deleting(&["/widgets.example.org/", "/example.org/widgets/"]);
-    let applied = accident.restore("widgets --apply");
-    ok(&applied);
-    let lines = text(&applied.stdout);
+
     let definition = "customresourcedefinitions.apiextensions.k8s.io/widgets.example.org created\n";
-    assert!(lines.starts_with(definition), "{lines}");
+    accident
+        .run("kubectl-etcdbackup restore widgets --apply")
+        .success()
+        .stdout(starts_with(definition));
+
     assert_eq!(
         accident.kubernetes.names("widgets.example.org", "").len(),
         12
@@ -145,86 +150,116 @@ fn custom_resources_come_back_with_their_definition() {
 #[test]
 fn a_backup_restores_what_the_cluster_lacks() {
     let accident = Accident::deleting(&["/deployments/web/alpha/", "/configmaps/web/"]);
-    let one = "--from before.snapshot -n web";
-    shown(&accident, "from-backup", &format!("deploy/alpha {one}"), 0);
-    ok(&accident.restore(&format!("deploy/alpha --apply {one}")));
-    let writes = accident.writes();
-    let path = "PATCH /apis/apps/v1/namespaces/web/deployments/alpha";
-    assert_eq!(writes, [path], "only this object is created");
-    refused(
-        &accident.restore(&format!("deploy/nope {one}")),
-        1,
-        "no such objects",
+    let restore = "kubectl etcdbackup restore deploy/alpha --from before.snapshot -n web";
+
+    compare(&accident, "from-backup", restore);
+    accident.run(&format!("{restore} --apply")).success();
+
+    assert_eq!(
+        accident.writes(),
+        ["PATCH /apis/apps/v1/namespaces/web/deployments/alpha"],
+        "only this object is created"
     );
+    accident
+        .run("kubectl-etcdbackup restore deploy/nope --from before.snapshot -n web")
+        .refused(1, "no such objects");
 }
 
 #[test]
 fn secrets_need_a_key_and_are_shown_only_on_request() {
     let accident = Accident::deleting(&["/secrets/web/"]);
-    let plain = accident.restore("secrets -n web");
-    refused(&plain, 65, "encrypted");
-    let hidden = accident.restore(&format!("secrets -n web -o yaml {KEYS}"));
-    ok(&hidden);
-    assert!(text(&hidden.stdout).contains("bytes, hidden)"));
-    let shown = accident.restore(&format!("secrets -n web -o yaml --show-secrets {KEYS}"));
-    ok(&shown);
-    assert!(!text(&shown.stdout).contains("bytes, hidden)"));
-    assert_eq!(accident.writes(), [""; 0]);
+
+    accident
+        .run("kubectl-etcdbackup restore secrets -n web")
+        .refused(65, "encrypted");
+
+    let print =
+        "kubectl-etcdbackup restore secrets -n web -o yaml --machine-config controlplane.yaml";
+    accident
+        .run(print)
+        .success()
+        .stdout(contains("bytes, hidden)"));
+    accident
+        .run(&format!("{print} --show-secrets"))
+        .success()
+        .stdout(contains("bytes, hidden)").not());
+
+    assert_eq!(accident.writes(), NO_WRITES);
 }
 
 #[test]
 fn each_failure_is_shown_and_the_rest_comes_back() {
     let accident = Accident::deleting(&["/deployments/web/", "/services/specs/web/"]);
-    let denied = "/apis/apps/v1/namespaces/web/deployments/alpha";
+    let alpha = "/apis/apps/v1/namespaces/web/deployments/alpha";
     accident
         .kubernetes
-        .inject(None, denied, Fault::Status(403), None);
-    let applied = accident.restore("-n web --apply");
-    refused(&applied, 77, "deployments.apps/alpha in web: PATCH");
-    let (lines, errors) = (text(&applied.stdout), text(&applied.stderr));
-    assert_eq!(errors.matches("error: ").count(), 1, "{errors}");
-    assert_eq!(lines.matches(" created\n").count(), 15, "{lines}");
-    let everything = accident.restore("--apply");
-    refused(&everything, 2, "-A");
+        .inject(None, alpha, Fault::Status(403), None);
+
+    accident
+        .run("kubectl-etcdbackup restore -n web --apply")
+        .refused(77, "deployments.apps/alpha in web: PATCH")
+        .stderr(contains("error: ").count(1))
+        .stdout(contains(" created\n").count(15));
+    accident
+        .run("kubectl-etcdbackup restore --apply")
+        .refused(2, "-A");
+
     // The API server would refuse the same object again.
     accident.kubernetes.clear_faults();
     accident
         .kubernetes
-        .inject(None, denied, Fault::Status(422), None);
-    let invalid = accident.restore("deploy/alpha -n web --apply");
-    refused(&invalid, 78, "422");
-    assert!(!text(&invalid.stderr).contains("run it again"));
+        .inject(None, alpha, Fault::Status(422), None);
+    accident
+        .run("kubectl-etcdbackup restore deploy/alpha -n web --apply")
+        .refused(78, "422")
+        .stderr(contains("run it again").not());
 }
 
 #[test]
 fn nothing_comes_back_into_a_namespace_that_is_deleted_or_missing() {
     let accident = Accident::deleting(&["/deployments/web/"]);
-    let (kubernetes, web) = (&accident.kubernetes, ("", "web"));
-    let end = |one: &mut Json| {
-        one["metadata"]["deletionTimestamp"] = "2027-01-01T12:02:00Z".into();
+    let web = ("", "web");
+
+    // Its objects still exist, but not for long.
+    let start_deletion = |namespace: &mut Value| {
+        namespace["metadata"]["deletionTimestamp"] = "2027-01-01T12:02:00Z".into();
     };
-    kubernetes.edit("namespaces", web, end).unwrap();
-    // These objects still exist, but not for long.
-    let from_backup = accident.restore("svc -n web --from before.snapshot");
-    refused(&from_backup, 75, "namespace `web` is still being deleted");
-    kubernetes.remove("namespaces", web);
-    for arguments in ["-n web", "-n web --apply"] {
-        let missing = accident.restore(arguments);
-        refused(&missing, 78, "`kubectl create namespace web`");
+    accident
+        .kubernetes
+        .edit("namespaces", web, start_deletion)
+        .unwrap();
+    accident
+        .run("kubectl-etcdbackup restore svc -n web --from before.snapshot")
+        .refused(75, "namespace `web` is still being deleted");
+
+    accident.kubernetes.remove("namespaces", web);
+    for command in [
+        "kubectl-etcdbackup restore -n web",
+        "kubectl-etcdbackup restore -n web --apply",
+    ] {
+        accident
+            .run(command)
+            .refused(78, "`kubectl create namespace web`");
     }
-    assert_eq!(accident.writes(), [""; 0]);
+
+    assert_eq!(accident.writes(), NO_WRITES);
 }
 
 #[test]
 fn manifests_of_a_backup_need_no_cluster() {
-    let accident = Accident::deleting(&["/configmaps/web/"]);
-    std::fs::remove_file(accident.world.path(".kube/config")).unwrap();
-    let one = "deploy/alpha -n web --from before.snapshot";
-    refused(&accident.restore(one), 78, "no kubeconfig");
-    let printed = accident.restore(&format!("{one} -o yaml"));
-    ok(&printed);
-    let manifest = text(&printed.stdout);
-    assert!(manifest.contains("kind: Deployment\n"), "{manifest}");
+    let world = crate::support::serving();
+    std::fs::write(
+        world.path("before.snapshot"),
+        e2e::kubernetes::fixture("before"),
+    )
+    .unwrap();
+    let restore = "kubectl-etcdbackup restore deploy/alpha -n web --from before.snapshot";
+
+    world.run(restore).refused(78, "no kubeconfig");
+    world
+        .run(&format!("{restore} -o yaml"))
+        .success()
+        .stdout(contains("kind: Deployment\n"));
 }
 
 #[test]
@@ -234,27 +269,25 @@ fn a_changed_object_is_reverted_only_on_request() {
     let replicas =
         || accident.kubernetes.get("deployments.apps", alpha).unwrap()["spec"]["replicas"].clone();
     let before = replicas();
-    let scale = |object: &mut Json| object["spec"]["replicas"] = 99.into();
+    let scale = |deployment: &mut Value| deployment["spec"]["replicas"] = 99.into();
     accident
         .kubernetes
         .edit("deployments.apps", alpha, scale)
         .unwrap();
-    let one = "deploy/alpha -n web --from before.snapshot";
-    ok(&accident.restore(&format!("{one} --apply")));
+    let restore = "kubectl-etcdbackup restore deploy/alpha -n web --from before.snapshot";
+
+    accident.run(&format!("{restore} --apply")).success();
     assert_eq!(replicas(), 99);
-    let plan = accident.restore(&format!("{one} --revert-changed"));
-    ok(&plan);
-    assert!(
-        text(&plan.stdout).contains("revert"),
-        "{}",
-        text(&plan.stdout)
-    );
-    assert_eq!(accident.writes(), [""; 0]);
-    let reverted = accident.restore(&format!("{one} --revert-changed --apply"));
-    ok(&reverted);
-    assert_eq!(
-        text(&reverted.stdout),
-        "deployments.apps/alpha in web reverted\n"
-    );
+
+    accident
+        .run(&format!("{restore} --revert-changed"))
+        .success()
+        .stdout(contains("revert"));
+    assert_eq!(accident.writes(), NO_WRITES);
+
+    accident
+        .run(&format!("{restore} --revert-changed --apply"))
+        .success()
+        .stdout("deployments.apps/alpha in web reverted\n");
     assert_eq!(replicas(), before);
 }

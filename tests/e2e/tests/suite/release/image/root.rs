@@ -6,10 +6,12 @@ use std::fs;
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::time::Duration;
 
-use e2e::World;
+use assert_cmd::Command;
 use e2e::image::write_image;
+use e2e::prelude::*;
+use e2e::secrets;
 use flate2::read::GzDecoder;
 use serde_json::Value;
 
@@ -33,47 +35,37 @@ impl Root {
         }
     }
 
-    /// Runs a program as the image's user.
-    pub(super) fn run(&self, words: &[&str], variables: &BTreeMap<String, String>) -> Output {
-        self.run_as(USER, words, variables)
-    }
-
-    /// Runs a program as another user. Only root can switch users, so other test users run it in a
-    /// user namespace, where it always has the same user.
-    pub(super) fn run_as(
-        &self,
-        user: u32,
-        words: &[&str],
-        variables: &BTreeMap<String, String>,
-    ) -> Output {
+    /// Runs a program as the image's user. Only root can switch users, so other test users run it in
+    /// a user namespace, where it always has the same user.
+    pub(super) fn run(&self, words: &[String], variables: &BTreeMap<String, String>) -> Assert {
         let mut command = if rustix::process::geteuid().is_root() {
             let mut command = Command::new("chroot");
-            command.arg(format!("--userspec={user}:{user}"));
+            command.arg(format!("--userspec={USER}:{USER}"));
             command
         } else {
             let mut command = Command::new("unshare");
             command.args(["--map-root-user", "chroot"]);
             command
         };
-        command
+        let run = command
             .arg(&self.path)
             .args(words)
             .env_clear()
-            .envs(variables);
-        let output = command
+            .envs(variables)
             .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
-            .output();
-        let output = output.expect("chroot or unshare");
-        let blocked = matches!(output.status.code(), Some(125)) || {
-            let said = e2e::text(&output.stderr);
-            said.starts_with("chroot:") || said.starts_with("unshare:")
-        };
+            .timeout(Duration::from_secs(300))
+            .assert();
+
+        let stderr = run.stderr_text();
+        let is_blocked = run.exit_code() == 125
+            || stderr.starts_with("chroot:")
+            || stderr.starts_with("unshare:");
         assert!(
-            !blocked,
-            "BLOCKED: neither chroot nor unshare works here: {}",
-            e2e::text(&output.stderr)
+            !is_blocked,
+            "BLOCKED: neither chroot nor unshare works here: {stderr}"
         );
-        output
+        secrets::assert_none(&words.join(" "), run.all_text().as_bytes());
+        run
     }
 
     /// Adds a read-only file, like a mount.
@@ -120,6 +112,7 @@ pub(super) fn unpack(layout: &Path, to: &Path) {
     while image["manifests"].is_array() {
         image = read_blob(layout, &image["manifests"][0]);
     }
+
     let layer = fs::File::open(blob(layout, &image["layers"][0])).unwrap();
     let mut layer = tar::Archive::new(GzDecoder::new(layer));
     layer.set_preserve_permissions(true);

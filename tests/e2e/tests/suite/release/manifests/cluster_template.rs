@@ -1,13 +1,13 @@
 //! `kubernetes/examples/cluster-template` in a repository with the layout of onedr0p/cluster-template.
 
 use std::fs;
-use std::process::Output;
 
-use e2e::{World, repository};
+use e2e::prelude::*;
+use e2e::repository;
 use serde_json::Value;
 
-use super::{build, fill_in, only, parse};
-use crate::support::{ok, refused, serving};
+use super::{build, fill_in, only, parse, pod_spec};
+use crate::support::serving;
 
 const FOLDER: &str = "kubernetes/examples/cluster-template";
 const APP: &str = "kubernetes/apps/etcdbackup/etcdbackup/app";
@@ -22,8 +22,12 @@ fn read(file: &str) -> String {
 fn copied() -> World {
     let world = serving();
     fill_in(&world, "https://s3.example.com");
-    let example = repository().join(FOLDER);
-    ok(&world.shell(&format!("cp -r {} repository", example.display())));
+    world
+        .script(r#"cp -r "$EXAMPLE" repository"#)
+        .env("EXAMPLE", repository().join(FOLDER))
+        .assert()
+        .success();
+
     let kustomization = read(&format!("{APP}/kustomization.yaml"))
         .replace(
             "https://github.com/etcdbackup/etcdbackup//kubernetes/backups/",
@@ -36,8 +40,7 @@ fn copied() -> World {
 }
 
 fn image(objects: &[Value]) -> &Value {
-    let pod = &only(objects, "batch/v1", "CronJob")["spec"]["jobTemplate"]["spec"]["template"];
-    &pod["spec"]["containers"][0]["image"]
+    &pod_spec(objects)["containers"][0]["image"]
 }
 
 #[test]
@@ -51,21 +54,31 @@ fn flux_finds_everything_that_a_backup_needs_in_the_cluster_template() {
     let has_settings = |object: &&Value| object["data"]["ETCDBACKUP_DESTINATION"].is_string();
     let settings = &objects.iter().find(has_settings).unwrap()["data"];
     let file = read(&format!("{APP}/settings.env"));
-    let lines = file.lines().filter(|line| !line.starts_with('#'));
-    let own: Vec<_> = lines.filter_map(|line| line.split_once('=')).collect();
+    let own: Vec<_> = file
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(|line| line.split_once('='))
+        .collect();
     for (name, value) in &own {
         assert_eq!(settings[name], *value, "{name}");
     }
-    let values = settings.as_object().unwrap().values();
-    let unknown = values.filter(|value| value.to_string().contains("CHANGE-ME"));
+    let unknown = settings
+        .as_object()
+        .unwrap()
+        .values()
+        .filter(|value| value.to_string().contains("CHANGE-ME"));
     assert_eq!(unknown.count(), own.len(), "the file lacks a setting");
+
     let secret = only(&objects, "v1", "Secret");
     assert_eq!(secret["metadata"]["name"], "etcdbackup-s3");
     assert_eq!(secret["metadata"]["namespace"], "etcdbackup");
     assert!(secret["stringData"]["credentials"].is_string());
     // Many repositories let Flux replace such variables in all manifests.
-    let all = objects.iter().map(Value::to_string);
-    assert!(!all.collect::<String>().contains("${"));
+    assert!(
+        objects
+            .iter()
+            .all(|object| !object.to_string().contains("${"))
+    );
 
     // Renovate adds the digest to the tag.
     assert_eq!(image(&objects), IMAGE);
@@ -87,21 +100,23 @@ fn talos_allows_the_backup_of_the_cluster_template() {
 }
 
 /// Runs a recipe with the variables that mise sets.
-fn recipe(world: &World, name: &str) -> Output {
+fn recipe(world: &World, name: &str) -> Assert {
     let recipes = read("kubernetes/apps/etcdbackup/mod.just");
-    let start = format!("\n{name}:\n");
-    let (_, rest) = recipes.split_once(&start).unwrap();
-    let lines = rest.lines().map_while(|line| line.strip_prefix("    "));
-    let lines: Vec<&str> = lines.collect();
+    let (_, rest) = recipes.split_once(&format!("\n{name}:\n")).unwrap();
+    let lines: Vec<&str> = rest
+        .lines()
+        .map_while(|line| line.strip_prefix("    "))
+        .collect();
     assert!(!lines.is_empty(), "{name}");
-    let mut bash = world.command("bash");
-    bash.args(["-ec", &lines.join("\n")])
+
+    world
+        .script(&lines.join("\n"))
         .env("TALOSCONFIG", world.path("admin"))
         .env("ETCDBACKUP_IDENTITY", world.path("key.txt"))
         .env("ETCDBACKUP_S3_ENDPOINT", world.s3.endpoint())
         .env("ETCDBACKUP_DESTINATION", "s3://backups/prod")
-        .env("ETCDBACKUP_CLUSTER_NAME", "prod");
-    bash.output().unwrap()
+        .env("ETCDBACKUP_CLUSTER_NAME", "prod")
+        .assert()
 }
 
 #[test]
@@ -110,9 +125,10 @@ fn the_recipes_of_the_cluster_template_need_only_the_variables_of_mise() {
     let world = &cluster.world;
     let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
     admin.write(&world.path("admin")).unwrap();
-    ok(&recipe(world, "backup"));
-    ok(&recipe(world, "check"));
-    refused(&recipe(world, "recover"), 2, "the guide needs a terminal");
+
+    recipe(world, "backup").success();
+    recipe(world, "check").success();
+    recipe(world, "recover").refused(2, "the guide needs a terminal");
 
     let mise = read(".config/mise/conf.d/etcdbackup.toml");
     let value = |name: &str| {
@@ -124,12 +140,13 @@ fn the_recipes_of_the_cluster_template_need_only_the_variables_of_mise() {
         value("version"),
         format!("\"{}\"", env!("CARGO_PKG_VERSION"))
     );
+
     // mise runs this after it has unpacked the archive of a release.
     fs::create_dir(world.path("installed")).unwrap();
-    let links = value("postinstall");
-    let mut bash = world.command("bash");
-    bash.args(["-ec", links.trim_matches('\'')])
-        .env("MISE_TOOL_INSTALL_PATH", world.path("installed"));
-    ok(&bash.output().unwrap());
+    world
+        .script(value("postinstall").trim_matches('\''))
+        .env("MISE_TOOL_INSTALL_PATH", world.path("installed"))
+        .assert()
+        .success();
     assert!(world.path("installed/talosctl-recover-guide").exists());
 }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
 
-use e2e::{BUCKET, Run, World, repository};
+use e2e::prelude::*;
+use e2e::{Run, repository};
 use serde_json::Value;
 
-use super::{build, components, fill_in, only, parse};
-use crate::support::{backed_up, ok, serving};
+use super::{build, components, fill_in, only, parse, s3_credentials};
+use crate::support::serving;
 
 const HOST: &str = "verification-host";
 
@@ -22,6 +22,7 @@ fn all_files_use_this_version() {
     let cron_job = super::read("cronjob.yaml");
     let template =
         example("cluster-template/kubernetes/apps/etcdbackup/etcdbackup/app/kustomization.yaml");
+
     for (file, text, place) in [
         ("cluster-template", template.clone(), "?ref="),
         ("cluster-template", template, "newTag: "),
@@ -43,8 +44,9 @@ fn all_files_use_this_version() {
             "git clone --branch ",
         ),
     ] {
-        let found = text.split(place).skip(1);
-        let versions: Vec<&str> = found
+        let versions: Vec<&str> = text
+            .split(place)
+            .skip(1)
             // Renovate adds digests.
             .filter_map(|rest| rest.split(['\n', ' ', '@']).next())
             .collect();
@@ -72,11 +74,14 @@ fn the_overlay_sets_every_setting_and_the_schedule() {
     fs::write(world.path("etcdbackup/kustomization.yaml"), local).unwrap();
     let secret = world.path("talos/components/s3-sops/secret.yaml");
     fs::copy(secret, world.path("etcdbackup/s3-secret.yaml")).unwrap();
+
     let objects = build(&world, "etcdbackup");
     let settings = objects
         .iter()
-        .find(|object| object["data"]["ETCDBACKUP_DESTINATION"].is_string());
-    let settings = settings.unwrap()["data"].as_object().unwrap();
+        .find(|object| object["data"]["ETCDBACKUP_DESTINATION"].is_string())
+        .unwrap()["data"]
+        .as_object()
+        .unwrap();
     assert_eq!(settings.len(), 5);
     for (name, value) in settings {
         let is_example = value.as_str().unwrap().contains("CHANGE-ME");
@@ -86,6 +91,7 @@ fn the_overlay_sets_every_setting_and_the_schedule() {
             "{name} is not in the overlay"
         );
     }
+
     let schedule = &only(&objects, "batch/v1", "CronJob")["spec"]["schedule"];
     assert!(
         overlay.contains(&format!("value: {schedule}")),
@@ -105,12 +111,14 @@ fn the_flux_example_changes_settings_that_exist() {
             .trim_start_matches("components/");
         assert!(components().iter().any(|known| known == name), "{name}");
     }
+
     // Flux adds the patches to the kustomization of the artifact.
     fill_in(&world, "https://s3.example.com");
     let patches = format!("\npatches: {}\n", flux["spec"]["patches"]);
     let path = world.path("talos/kustomization.yaml");
     let kustomization = fs::read_to_string(&path).unwrap();
     fs::write(path, kustomization + &patches).unwrap();
+
     let objects = build(&world, "talos");
     let settings = only(&objects, "v1", "ConfigMap")["data"]
         .as_object()
@@ -125,38 +133,29 @@ fn the_flux_example_changes_settings_that_exist() {
 /// A world with a backup, and the files of `/etc/etcdbackup` in its directory `etc`.
 fn verification_host() -> World {
     let world = World::serving(e2e::kubernetes::fixture("after"));
-    ok(&backed_up(&world, &["s3://backups/prod"], &[]));
+    world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --cluster-name prod")
+        .success();
+
     fill_in(&world, &world.s3.endpoint());
-    fs::create_dir(world.path("etc")).unwrap();
-    fs::copy(
-        world.path("talos/settings.env"),
-        world.path("etc/settings.env"),
-    )
-    .unwrap();
-    fs::copy(world.path("key.txt"), world.path("etc/key.txt")).unwrap();
-    let keys = format!(
-        "[default]\naws_access_key_id = {}\naws_secret_access_key = {}\n",
-        e2e::ACCESS_KEY,
-        e2e::SECRET_KEY
-    );
-    fs::write(world.path("etc/s3-verify"), &keys).unwrap();
-    fs::write(world.path("etc/s3-prune"), &keys).unwrap();
+    world
+        .run("mkdir etc; cp talos/settings.env key.txt etc")
+        .success();
+    fs::write(world.path("etc/s3-verify"), s3_credentials()).unwrap();
+    fs::write(world.path("etc/s3-prune"), s3_credentials()).unwrap();
     let reader = world.talos.talosconfig(&["os:reader"]).unwrap();
     reader.write(&world.path("etc/talosconfig")).unwrap();
     world
 }
 
-/// Runs a command without the Talos and S3 settings of the world's user.
-fn without_settings(run: &mut Run) -> &mut Run {
-    let settings = [
-        "TALOSCONFIG",
-        "AWS_ACCESS_KEY_ID",
-        "AWS_SECRET_ACCESS_KEY",
-        "AWS_ENDPOINT_URL_S3",
-    ];
-    settings
-        .into_iter()
-        .fold(run, |run, name| run.env_remove(name))
+/// Prepares a script without the Talos and S3 settings of the world's user.
+fn without_settings(world: &World, script: &str) -> Run {
+    let mut run = world.script(script);
+    run.env_remove("TALOSCONFIG")
+        .env_remove("AWS_ACCESS_KEY_ID")
+        .env_remove("AWS_SECRET_ACCESS_KEY")
+        .env_remove("AWS_ENDPOINT_URL_S3");
+    run
 }
 
 /// The values of a key in a systemd unit.
@@ -166,7 +165,7 @@ fn values<'a>(unit: &'a str, key: &'a str) -> impl Iterator<Item = &'a str> {
 }
 
 /// Runs `ExecStart` like systemd.
-fn start(world: &World, unit: &str) {
+fn start(world: &World, unit: &str) -> Assert {
     let unit = example(&format!("{HOST}/{unit}"));
     let folder = world.path("credentials");
     fs::create_dir_all(&folder).unwrap();
@@ -175,30 +174,22 @@ fn start(world: &World, unit: &str) {
         let (name, path) = credential.split_once(':').unwrap();
         fs::copy(place(path), folder.join(name)).unwrap();
     }
-    let file = fs::read_to_string(place(values(&unit, "EnvironmentFile").next().unwrap())).unwrap();
-    let settings = file.lines().filter(|line| !line.starts_with('#'));
-    let own = values(&unit, "Environment");
-    let pairs = settings.chain(own).filter_map(|line| line.split_once('='));
-    let specifiers = |text: &str| text.replace("%d", &folder.display().to_string());
-    let variables: BTreeMap<String, String> = pairs
-        .map(|(name, value)| (name.to_owned(), specifiers(value)))
+
+    let expand = |text: &str| text.replace("%d", &folder.display().to_string());
+    let settings =
+        fs::read_to_string(place(values(&unit, "EnvironmentFile").next().unwrap())).unwrap();
+    let variables: BTreeMap<&str, String> = settings
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .chain(values(&unit, "Environment"))
+        .filter_map(|line| line.split_once('='))
+        .map(|(name, value)| (name, expand(value)))
         .collect();
-    let command = specifiers(values(&unit, "ExecStart").next().unwrap()).replace(
-        "${ETCDBACKUP_DESTINATION}",
-        &variables["ETCDBACKUP_DESTINATION"],
-    );
-    let mut words = command.split_whitespace();
-    let program = words
-        .next()
-        .unwrap()
-        .strip_prefix("/usr/local/bin/")
-        .unwrap();
-    let mut run = world.command(e2e::programs().join(program));
-    ok(&without_settings(&mut run)
-        .args(words)
+
+    let command = expand(values(&unit, "ExecStart").next().unwrap());
+    without_settings(world, command.strip_prefix("/usr/local/bin/").unwrap())
         .envs(variables)
-        .output()
-        .unwrap());
+        .assert()
 }
 
 fn verifications(world: &World) -> usize {
@@ -208,10 +199,13 @@ fn verifications(world: &World) -> usize {
 #[test]
 fn the_systemd_units_verify_and_prune() {
     let world = verification_host();
-    start(&world, "etcdbackup-verify.service");
+
+    start(&world, "etcdbackup-verify.service").success();
     // The record and its signature.
     assert_eq!(verifications(&world), 2);
-    start(&world, "etcdbackup-prune.service");
+
+    start(&world, "etcdbackup-prune.service").success();
+
     for unit in ["verify", "prune"] {
         let timer = example(&format!("{HOST}/etcdbackup-{unit}.timer"));
         assert!(values(&timer, "OnCalendar").next().is_some());
@@ -219,8 +213,8 @@ fn the_systemd_units_verify_and_prune() {
 }
 
 /// Replaces docker: runs the program with the variables and files that it would have in the container.
-const DOCKER: &str = r#"#!/bin/bash
-set -eu
+const DOCKER: &str = r#"docker() (
+set -u
 variables=(AWS_EC2_METADATA_DISABLED=true)
 while [[ $1 != ghcr.io/* ]]; do
   case $1 in
@@ -232,14 +226,11 @@ while [[ $1 != ghcr.io/* ]]; do
   shift
 done
 exec env -i PATH="$PATH" "${variables[@]}" "${@:2}"
-"#;
+)"#;
 
 #[test]
 fn the_ci_workflow_verifies_and_prunes() {
     let world = verification_host();
-    fs::create_dir(world.path("bin")).unwrap();
-    fs::write(world.path("bin/docker"), DOCKER).unwrap();
-    fs::set_permissions(world.path("bin/docker"), fs::Permissions::from_mode(0o755)).unwrap();
     let workflow = parse(&world, &example(&format!("{HOST}/github-workflow.yaml"))).remove(0);
     let secret = |name: &str| match name {
         "AWS_ACCESS_KEY_ID" => e2e::ACCESS_KEY.to_owned(),
@@ -248,9 +239,10 @@ fn the_ci_workflow_verifies_and_prunes() {
         "TALOSCONFIG" => fs::read_to_string(world.path("etc/talosconfig")).unwrap(),
         other => panic!("no secret {other}"),
     };
+
     for job in ["verify", "prune"] {
         let step = &workflow["jobs"][job]["steps"][0];
-        let variables = step["env"]
+        let secrets = step["env"]
             .as_object()
             .unwrap()
             .iter()
@@ -258,40 +250,35 @@ fn the_ci_workflow_verifies_and_prunes() {
                 assert_eq!(*value, format!("${{{{ secrets.{name} }}}}"));
                 (name, secret(name))
             });
-        let variables: Vec<(&String, String)> = variables.collect();
-        let temporary = world.path(job);
-        fs::create_dir(&temporary).unwrap();
+        let folder = world.path(job);
+        fs::create_dir(&folder).unwrap();
         // The container has the directory at another path.
-        let script = step["run"].as_str().unwrap();
-        let script = script.replace("/keys/", &format!("{}/", temporary.display()));
-        let path = format!(
-            "{}:{}:/usr/bin:/bin",
-            world.path("bin").display(),
-            e2e::programs().display()
-        );
-        let mut bash = world.command("bash");
-        let bash = without_settings(&mut bash)
-            .args(["-ec", &script])
-            .current_dir(&temporary);
-        let bash = bash
-            .envs(variables)
-            .env("PATH", path)
-            .envs(settings(&world, &workflow));
-        ok(&bash.output().unwrap());
+        let script = step["run"]
+            .as_str()
+            .unwrap()
+            .replace("/keys/", &format!("{}/", folder.display()));
+
+        without_settings(&world, &format!("{DOCKER}\n{script}"))
+            .current_dir(&folder)
+            .envs(secrets)
+            .envs(settings(&world, &workflow))
+            .assert()
+            .success();
     }
+
     assert_eq!(verifications(&world), 2);
 }
 
 /// The `env` of the workflow, filled in.
-fn settings(world: &World, workflow: &Value) -> Vec<(String, String)> {
-    let all = workflow["env"].as_object().unwrap().iter();
-    let fill = |(name, value): (&String, &Value)| {
-        let value = match name.as_str() {
-            "ETCDBACKUP_S3_ENDPOINT" => world.s3.endpoint(),
-            "ETCDBACKUP_DESTINATION" => "s3://backups/prod".to_owned(),
-            _ => value.as_str().unwrap().to_owned(),
-        };
-        (name.clone(), value)
-    };
-    all.map(fill).collect()
+fn settings(world: &World, workflow: &Value) -> BTreeMap<String, String> {
+    let mut settings: BTreeMap<String, String> =
+        serde_json::from_value(workflow["env"].clone()).unwrap();
+    for (name, value) in &mut settings {
+        match name.as_str() {
+            "ETCDBACKUP_S3_ENDPOINT" => *value = world.s3.endpoint(),
+            "ETCDBACKUP_DESTINATION" => *value = "s3://backups/prod".to_owned(),
+            _ => {}
+        }
+    }
+    settings
 }

@@ -9,10 +9,9 @@ mod shapes;
 
 use std::path::PathBuf;
 
-use e2e::{World, repository, text, tool};
+use e2e::prelude::*;
+use e2e::{ACCESS_KEY, SECRET_KEY, repository};
 use serde_json::Value;
-
-use crate::support::ok;
 
 /// The directory in the repository.
 const FOLDER: &str = "kubernetes/backups/talos";
@@ -39,8 +38,12 @@ fn read(file: &str) -> String {
 
 /// Copies the manifests to the directory `talos` of the world, with the files that the operator creates.
 fn copy(world: &World) -> PathBuf {
-    let from = repository().join(FOLDER);
-    ok(&world.shell(&format!("cp -r {} talos", from.display())));
+    world
+        .script(r#"cp -r "$MANIFESTS" talos"#)
+        .env("MANIFESTS", repository().join(FOLDER))
+        .assert()
+        .success();
+
     let folder = world.path("talos");
     for (file, content) in CREATED {
         std::fs::write(folder.join("components").join(file), content).unwrap();
@@ -57,49 +60,56 @@ pub(crate) fn fill_in(world: &World, endpoint: &str) {
         ("ETCDBACKUP_RECIPIENTS", recipient.trim()),
         ("ETCDBACKUP_CLUSTER_NAME", "prod"),
     ];
+
     let path = copy(world).join("settings.env");
     let mut text = std::fs::read_to_string(&path).unwrap();
     for (name, value) in settings {
         let line = text
             .lines()
-            .find(|line| line.starts_with(&format!("{name}=")));
-        let line = line
-            .unwrap_or_else(|| panic!("{name} is not in settings.env"))
-            .to_owned();
-        text = text.replace(&line, &format!("{name}={value}"));
+            .find(|line| line.starts_with(&format!("{name}=")))
+            .unwrap_or_else(|| panic!("{name} is not in settings.env"));
+        text = text.replace(line, &format!("{name}={value}"));
     }
-    let settings = text.lines().filter(|line| !line.starts_with('#'));
-    assert!(
-        !settings.collect::<String>().contains("CHANGE-ME"),
-        "{text}"
-    );
+
+    let is_example = |line: &str| !line.starts_with('#') && line.contains("CHANGE-ME");
+    assert!(!text.lines().any(is_example), "{text}");
     std::fs::write(path, text).unwrap();
+}
+
+/// An AWS credentials file for the store of a world.
+pub(super) fn s3_credentials() -> String {
+    format!("[default]\naws_access_key_id = {ACCESS_KEY}\naws_secret_access_key = {SECRET_KEY}\n")
 }
 
 /// Builds a directory of the world with kustomize.
 pub(crate) fn build(world: &World, folder: &str) -> Vec<Value> {
-    let built = world.shell(&format!("kubectl kustomize {folder}"));
-    ok(&built);
-    parse(world, &text(&built.stdout))
+    let documents = world
+        .run(&format!("kubectl kustomize {folder}"))
+        .success()
+        .stdout_text();
+    parse(world, &documents)
 }
 
 /// Parses YAML documents with PyYAML.
 fn parse(world: &World, documents: &str) -> Vec<Value> {
     std::fs::write(world.path("documents.yaml"), documents).unwrap();
-    let script = "import json, sys, yaml\nfor one in yaml.safe_load_all(open('documents.yaml')): print(json.dumps(one))";
-    let output = world
-        .command("python3")
-        .args(["-c", script])
-        .env("PYTHONPATH", tool("kubernetes-validate/packages"))
+
+    let objects = world
+        .script(
+            "PYTHONPATH=$TOOLS/kubernetes-validate/packages python3 -c \
+             'import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(sys.stdin))))' \
+             < documents.yaml",
+        )
         .env("PATH", std::env::var_os("PATH").unwrap())
-        .output()
-        .unwrap();
-    ok(&output);
-    let lines = text(&output.stdout);
-    let lines = lines.lines();
-    lines
-        .map(|line| serde_json::from_str(line).unwrap())
-        .collect()
+        .assert()
+        .success()
+        .json();
+    serde_json::from_value(objects).unwrap()
+}
+
+/// The spec of the CronJob's pod.
+pub(super) fn pod_spec(objects: &[Value]) -> &Value {
+    &only(objects, "batch/v1", "CronJob")["spec"]["jobTemplate"]["spec"]["template"]["spec"]
 }
 
 /// The only object of this kind and API version.
@@ -114,9 +124,10 @@ pub(crate) fn only<'a>(objects: &'a [Value], version: &str, kind: &str) -> &'a V
 
 /// Names of all components.
 fn components() -> Vec<String> {
-    let entries = std::fs::read_dir(repository().join(FOLDER).join("components")).unwrap();
-    let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let mut names: Vec<String> = names.collect();
+    let mut names: Vec<String> = std::fs::read_dir(repository().join(FOLDER).join("components"))
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.sort();
     names
 }

@@ -1,9 +1,8 @@
 //! Validates every object: built-in kinds offline with kubernetes-validate, custom resources with
 //! [`super::shapes`].
 
-use std::process::Output;
-
-use e2e::{World, repository, text, tool};
+use e2e::prelude::*;
+use e2e::repository;
 use serde_json::Value;
 
 use super::shapes::misfits;
@@ -16,8 +15,13 @@ const RELEASES: [&str; 3] = ["1.33", "1.35", "1.37"];
 /// API groups whose schemas are part of Kubernetes.
 const BUILT_IN: [&str; 3] = ["v1", "batch/v1", "networking.k8s.io/v1"];
 
-/// The objects of the manifests and of every component, built-in kinds first.
-fn objects(world: &World) -> (Vec<Value>, Vec<Value>) {
+/// The objects of the manifests and of every component.
+struct Objects {
+    built_in: Vec<Value>,
+    custom: Vec<Value>,
+}
+
+fn objects(world: &World) -> Objects {
     copy(world);
     let mut all = build(world, "talos");
     for component in components() {
@@ -26,33 +30,41 @@ fn objects(world: &World) -> (Vec<Value>, Vec<Value>) {
             "overlay",
             &format!("components: [../talos/components/{component}]\n"),
         );
-        all.extend(build(world, "overlay"));
+        for object in build(world, "overlay") {
+            // A component leaves most objects as they are.
+            if !all.contains(&object) {
+                all.push(object);
+            }
+        }
     }
-    all.into_iter()
-        .partition(|object| BUILT_IN.contains(&object["apiVersion"].as_str().unwrap()))
+
+    let (built_in, custom) = all
+        .into_iter()
+        .partition(|object| BUILT_IN.contains(&object["apiVersion"].as_str().unwrap()));
+    Objects { built_in, custom }
 }
 
-fn validate(world: &World, objects: &[Value], release: &str) -> Output {
-    let lines: Vec<String> = objects.iter().map(Value::to_string).collect();
-    std::fs::write(world.path("objects.yaml"), lines.join("\n---\n")).unwrap();
-    let mut command = world.command(tool("kubernetes-validate/kubernetes-validate"));
-    command
-        .args(["--strict", "-k", release, "objects.yaml"])
-        .output()
-        .unwrap()
+fn validate(world: &World, objects: &[Value], release: &str) -> Assert {
+    let documents: Vec<String> = objects.iter().map(Value::to_string).collect();
+    std::fs::write(world.path("objects.yaml"), documents.join("\n---\n")).unwrap();
+
+    world.run(&format!(
+        "$TOOLS/kubernetes-validate/kubernetes-validate --strict -k {release} objects.yaml 2>&1"
+    ))
 }
 
 #[test]
 fn every_object_is_valid() {
     let world = serving();
-    let (own, custom) = objects(&world);
+    let Objects { built_in, custom } = objects(&world);
+
     for release in RELEASES {
-        let output = validate(&world, &own, release);
-        let said = text(&output.stdout) + &text(&output.stderr);
-        assert!(output.status.success(), "{release}: {said}");
-        // The validator only prints a message when it has no schema for an object.
-        assert!(!said.contains("Couldn't find schema"), "{said}");
+        validate(&world, &built_in, release)
+            .success()
+            // The validator only prints a message when it has no schema for an object.
+            .stdout(contains("Couldn't find schema").not());
     }
+
     assert!(custom.len() > 4);
     for object in custom {
         assert_eq!(misfits(&object), [""; 0], "{object}");
@@ -60,25 +72,30 @@ fn every_object_is_valid() {
 }
 
 #[test]
+#[ignore = "long: tests the validators, not the manifests"]
 fn the_validators_reject_invalid_objects() {
     let world = serving();
-    let (own, custom) = objects(&world);
-    let rename = |objects: &[Value], right: &str, wrong: &str| {
-        let text = Value::from(objects.to_vec()).to_string();
-        let (right, wrong) = (format!("\"{right}\":"), format!("\"{wrong}\":"));
-        assert!(text.contains(&right), "{right}");
-        serde_json::from_str::<Vec<Value>>(&text.replace(&right, &wrong)).unwrap()
+    let Objects { built_in, custom } = objects(&world);
+    let misspelled = |objects: &[Value], right: &str, wrong: &str| -> Vec<Value> {
+        let text = Value::from(objects).to_string();
+        let field = format!("\"{right}\":");
+        assert!(text.contains(&field), "{right}");
+        serde_json::from_str(&text.replace(&field, &format!("\"{wrong}\":"))).unwrap()
     };
-    let wrong = rename(&own, "backoffLimit", "backofLimit");
-    let output = validate(&world, &wrong, RELEASES[0]);
-    assert!(!output.status.success(), "{}", text(&output.stdout));
+
+    validate(
+        &world,
+        &misspelled(&built_in, "backoffLimit", "backofLimit"),
+        RELEASES[0],
+    )
+    .failure();
     for (right, wrong) in [
         ("roles", "rules"),
         ("for", "form"),
         ("toEntities", "toEntity"),
     ] {
-        let found = rename(&custom, right, wrong);
-        assert!(found.iter().flat_map(misfits).count() > 0, "{wrong}");
+        let objects = misspelled(&custom, right, wrong);
+        assert!(objects.iter().flat_map(misfits).count() > 0, "{wrong}");
     }
 }
 
@@ -91,10 +108,12 @@ fn every_alert_has_an_explanation() {
         .lines()
         .filter_map(|line| line.trim().strip_prefix("- alert: "))
         .collect();
-    let explained = page.lines().filter_map(|line| line.strip_prefix("### "));
-    let explained: Vec<&str> = explained
+    let explained: Vec<&str> = page
+        .lines()
+        .filter_map(|line| line.strip_prefix("### "))
         .filter(|name| name.starts_with("EtcdBackup"))
         .collect();
+
     assert_eq!(names, explained);
     for name in names {
         // GitHub's anchor for a heading with one word.
