@@ -16,6 +16,8 @@ pub enum Fault {
     Garbage,
     /// Ends a log or watch after its first line.
     Cut,
+    /// Carries out the request at once, and responds after this time.
+    Late(std::time::Duration),
 }
 
 /// A fault with the requests that it applies to.

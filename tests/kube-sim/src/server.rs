@@ -87,10 +87,10 @@ async fn respond(
         request.parameter("continue").is_some(),
     );
     let cut = met == Some(Fault::Cut);
-    let refused = match met {
+    let refused = match &met {
         Some(Fault::Hang) => std::future::pending().await,
-        Some(Fault::Cut) | None => forbidden(groups, &request),
-        Some(fault) => Some(refused(&fault)),
+        Some(Fault::Cut | Fault::Late(_)) | None => forbidden(groups, &request),
+        Some(fault) => Some(refused(fault)),
     };
     if let Some((code, body)) = refused {
         return response(code, whole(body));
@@ -107,6 +107,9 @@ async fn respond(
         .map(http_body_util::Collected::to_bytes)
         .unwrap_or_default();
     let (code, body) = permitted(shared, &method, &request, &body);
+    if let Some(Fault::Late(delay)) = met {
+        tokio::time::sleep(delay).await;
+    }
     response(code, whole(body))
 }
 
@@ -127,7 +130,9 @@ fn refused(fault: &Fault) -> Answer {
         }
         Fault::Expire => status(410, "The provided continue parameter is too old"),
         Fault::Status(code) => status(*code, "scripted by the test"),
-        Fault::Garbage | Fault::Hang | Fault::Cut => (200, "{\"items\": [{".to_owned()),
+        Fault::Garbage | Fault::Hang | Fault::Cut | Fault::Late(_) => {
+            (200, "{\"items\": [{".to_owned())
+        }
     }
 }
 

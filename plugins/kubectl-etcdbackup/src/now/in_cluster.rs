@@ -8,6 +8,7 @@ use etcdbackup::notify::RunReport;
 use etcdbackup::units::format_duration;
 use etcdbackup_cli::{Context, KubernetesFlags, ReceiptFormat, Ui, format};
 use kubernetes_client::KubeCluster;
+use kubernetes_client::objects::CronJob;
 
 use super::Now;
 use crate::installed::refuse_example_values;
@@ -22,12 +23,22 @@ pub(super) async fn run(
 ) -> Result<Exit, Failure> {
     refuse_destination(&context)?;
     let messages = Messages(&context.ui);
-    let work = start(now, kubernetes, &messages);
-    let (cluster, namespace, name) = context.wait_for("starting a Job", work).await??;
+    let finding = find(now, kubernetes, &messages);
+    let (cluster, cron_job) = context.wait_for("finding the CronJob", finding).await??;
+    let namespace = cron_job.metadata.namespace.clone();
+
+    // A signal waits for the answer. Otherwise the Job could be created, and never be deleted.
+    let starting = cronjob::start_job(&cluster, &cron_job);
+    let name = context.ui.wait_for("starting a Job", starting).await?;
+    let started = format!("started Job `{namespace}/{name}`");
     if now.no_wait {
+        messages.note(&started);
         context.ui.data(&format!("job.batch/{name}\n"))?;
         return Ok(Exit::Done);
     }
+    let limit = format_duration(now.timeout.as_secs());
+    messages.note(&format!("{started}, waiting up to {limit} for it"));
+
     let following = cronjob::follow_job(&cluster, &namespace, &name, now.timeout, &messages);
     let following = context.ui.wait_for("waiting for the Job", following);
     let report = match context.cancel.clone().unless_stopped(following).await {
@@ -43,12 +54,12 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-/// Creates the Job. Returns the cluster, and the Job's namespace and name.
-async fn start(
+/// Connects to the cluster, and finds a CronJob that can run.
+async fn find(
     now: &Now,
     kubernetes: &KubernetesFlags,
     messages: &Messages<'_>,
-) -> Result<(KubeCluster, String, String), Failure> {
+) -> Result<(KubeCluster, CronJob), Failure> {
     let client = kubernetes.client()?;
     let finding = async {
         let cluster = client.connect().await?;
@@ -71,24 +82,13 @@ async fn start(
     if let Ok(variables) = cronjob::read_variables(&cluster, &cron_job).await {
         refuse_example_values(variables)?;
     }
-    let namespace = cron_job.metadata.namespace.clone();
     if cron_job.spec.suspend {
         messages.warn(&format!(
-            "CronJob `{namespace}/{}` is suspended, so no backup runs on schedule",
-            cron_job.metadata.name
+            "CronJob `{}/{}` is suspended, so no backup runs on schedule",
+            cron_job.metadata.namespace, cron_job.metadata.name
         ));
     }
-    let name = cronjob::start_job(&cluster, &cron_job).await?;
-    let limit = if now.no_wait {
-        String::new()
-    } else {
-        format!(
-            ", waiting up to {} for it",
-            format_duration(now.timeout.as_secs())
-        )
-    };
-    messages.note(&format!("started Job `{namespace}/{name}`{limit}"));
-    Ok((cluster, namespace, name))
+    Ok((cluster, cron_job))
 }
 
 /// A destination on the command line would be ignored, because the CronJob has its own.

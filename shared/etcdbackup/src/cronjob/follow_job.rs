@@ -11,6 +11,7 @@ use super::job_stage::{JobResult, JobStage, job_stage};
 use super::job_state::{JobState, read_state, retry};
 use super::pod_failure::PodFailure;
 use super::pod_log::PodLog;
+use crate::clock::paced;
 use crate::failure::{Exit, Failure};
 use crate::notify::RunReport;
 use crate::units::format_duration;
@@ -162,7 +163,7 @@ impl Following<'_> {
             Some((known, since)) if *known == failure.what => *since,
             _ => Instant::now(),
         };
-        if obstacle.is_permanent || since.elapsed() >= PATIENCE {
+        if obstacle.is_permanent || since.elapsed() >= paced(PATIENCE) {
             failure.what = format!("{pod} does not start: {}", failure.what);
             return Err(failure);
         }
