@@ -2,218 +2,192 @@
 //! is listed as complete.
 
 use std::collections::BTreeSet;
-use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use e2e::{BUCKET, World, text};
-use rustix::process::{Pid, Signal, kill_process};
+use e2e::Background;
+use e2e::prelude::*;
+use rustix::process::Signal;
 use s3_sim::{Effect, Fault, Gate, Operation};
 
-use crate::support::{IN_PARTS, asked, backed_up, check_pull, now, ok, sample};
+use super::configs::as_role;
+use super::{
+    IN_PARTS, THREE_PARTS, TWO_PARTS, WATCHED, access_denied, wait_for_stderr, wait_until,
+};
+use crate::support::{asked, check_pull, sample, serving};
 
-const LARGE: usize = 12 << 20;
 /// Duration of the random test.
 const SOAK: Duration = Duration::from_secs(25);
-/// A program that runs longer than this hangs. All timeouts of the programs are far shorter.
-const PATIENCE: Duration = Duration::from_secs(120);
-/// Timeout of the programs for a Talos API call.
-const CALL: Duration = Duration::from_secs(10);
 
-fn start(world: &World, prefix: &str) -> Child {
-    now(world, &[&format!("s3://{BUCKET}/{prefix}")], &IN_PARTS)
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap()
+fn start_backup(world: &World, prefix: &str) -> Background {
+    world
+        .script(&format!(
+            "exec kubectl-etcdbackup now --direct s3://backups/{prefix} -R recipients.txt {IN_PARTS} {WATCHED}"
+        ))
+        .start()
 }
 
-fn send(child: &Child, signal: Signal) {
-    // It may have exited already.
-    kill_process(Pid::from_child(child), signal).ok();
-}
-
-/// Waits for the end and returns the exit code and stderr. The exit code is `None` if a signal
-/// ended the program.
-fn end(mut child: Child) -> (Option<i32>, String) {
-    let deadline = Instant::now() + PATIENCE;
-    while child.try_wait().unwrap().is_none() {
-        if Instant::now() > deadline {
-            child.kill().unwrap();
-            let said = child.wait_with_output().unwrap();
-            panic!("the program did not end: {}", text(&said.stderr));
-        }
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    let output = child.wait_with_output().unwrap();
-    (output.status.code(), text(&output.stderr))
-}
-
-fn arrived(gate: &Gate, count: usize) {
-    let deadline = Instant::now() + PATIENCE;
-    while gate.arrived() < count {
-        assert!(Instant::now() < deadline, "no request reached the gate");
-        std::thread::sleep(Duration::from_millis(10));
-    }
-}
-
-fn nothing_is_left(world: &World, said: &str) {
-    assert!(world.s3.uploads(BUCKET).is_empty(), "{said}");
-    assert!(world.s3.all_keys(BUCKET).is_empty(), "{said}");
-}
-
-/// Sends SIGTERM while one request of the upload is held. The request continues after `open_after`,
-/// or never.
-fn stopped_at(
-    fault: impl FnOnce(Effect) -> Fault,
-    open_after: Option<Duration>,
-) -> (World, Option<i32>, String) {
-    let world = World::serving(sample(LARGE));
+/// Holds all requests of an operation at the returned gate.
+fn hold(world: &World, operation: Operation) -> Gate {
     let gate = Gate::closed();
-    world.s3.inject(fault(Effect::Hold(gate.clone())));
-    let child = start(&world, "prod");
-    arrived(&gate, 1);
-    send(&child, Signal::TERM);
-    if let Some(pause) = open_after {
-        std::thread::sleep(pause);
-        gate.open();
-    }
-    let (exit, said) = end(child);
-    (world, exit, said)
+    world
+        .s3
+        .inject(Fault::new(operation, Effect::Hold(gate.clone())));
+    gate
+}
+
+fn hold_second_part(world: &World) -> Gate {
+    let gate = Gate::closed();
+    let fault = Fault::new(Operation::UploadPart, Effect::Hold(gate.clone()));
+    world.s3.inject(fault.part(2));
+    gate
+}
+
+#[track_caller]
+fn wait_at(gate: &Gate) {
+    wait_until("a request is at the gate", || gate.arrived() > 0);
+}
+
+#[track_caller]
+fn assert_nothing_is_left(world: &World) {
+    assert!(world.s3.uploads(BUCKET).is_empty(), "an upload is open");
+    assert_eq!(world.s3.all_keys(BUCKET), [""; 0]);
 }
 
 #[test]
 fn sigterm_during_a_part_leaves_nothing() {
-    let hold = |effect| Fault::new(Operation::UploadPart, effect).part(2);
-    let (world, exit, said) = stopped_at(hold, None);
-    assert_eq!(exit, Some(143), "{said}");
-    nothing_is_left(&world, &said);
-    assert!(
-        said.contains("error: ") && said.contains("hint: "),
-        "{said}"
-    );
+    let world = World::serving(sample(TWO_PARTS));
+    let gate = hold_second_part(&world);
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&gate);
+
+    backup.signal(Signal::TERM);
+
+    backup.wait().refused(143, "interrupted");
+    assert_nothing_is_left(&world);
 }
 
 /// The thread that fills the buffers is waiting for a free one at that moment, so the signal has to
 /// wake it.
 #[test]
 fn sigterm_while_all_buffers_are_in_use_leaves_nothing() {
-    let world = World::serving(sample(40 << 20));
-    let gate = Gate::closed();
-    world.s3.inject(Fault::new(
-        Operation::UploadPart,
-        Effect::Hold(gate.clone()),
-    ));
-    let child = start(&world, "prod");
-    arrived(&gate, 4);
-    send(&child, Signal::TERM);
-    let (exit, said) = end(child);
-    assert_eq!(exit, Some(143), "{said}");
-    nothing_is_left(&world, &said);
+    let world = World::serving(sample(THREE_PARTS));
+    let gate = hold(&world, Operation::UploadPart);
+    let mut backup = start_backup(&world, "prod");
+    wait_until("both buffers are at the gate", || gate.arrived() == 2);
+
+    backup.signal(Signal::TERM);
+
+    backup.wait().code(143);
+    assert_nothing_is_left(&world);
 }
 
 #[test]
 fn sigterm_before_the_upload_id_arrives_leaves_nothing() {
-    let hold = |effect| Fault::new(Operation::CreateMultipartUpload, effect);
-    let (world, exit, said) = stopped_at(hold, Some(Duration::from_millis(500)));
-    assert_eq!(exit, Some(143), "{said}");
-    nothing_is_left(&world, &said);
+    let world = World::serving(sample(TWO_PARTS));
+    let gate = hold(&world, Operation::CreateMultipartUpload);
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&gate);
+
+    backup.signal(Signal::TERM);
+    wait_for_stderr(&world, "stopping");
+    gate.open();
+
+    backup.wait().code(143);
+    assert_nothing_is_left(&world);
 }
 
 #[test]
 fn sigterm_while_completing_an_upload_waits_for_the_response() {
-    let hold = |effect| Fault::new(Operation::CompleteMultipartUpload, effect);
-    let (world, exit, said) = stopped_at(hold, Some(Duration::from_millis(500)));
-    assert!(world.s3.uploads(BUCKET).is_empty(), "{said}");
-    assert_eq!(world.s3.keys(BUCKET, "prod").len(), 1, "{said}");
-    assert_eq!(
-        exit,
-        Some(0),
-        "the upload was complete when the response arrived: {said}"
-    );
-    let hold = |effect| Fault::new(Operation::CompleteMultipartUpload, effect);
-    let (world, exit, said) = stopped_at(hold, None);
-    assert_eq!(exit, Some(143), "{said}");
-    nothing_is_left(&world, &said);
+    let world = World::serving(sample(TWO_PARTS));
+    let gate = hold(&world, Operation::CompleteMultipartUpload);
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&gate);
+
+    backup.signal(Signal::TERM);
+    wait_for_stderr(&world, "stopping");
+    gate.open();
+
+    backup.wait().success();
+    assert!(world.s3.uploads(BUCKET).is_empty());
+    assert_eq!(world.s3.keys(BUCKET, "prod").len(), 1);
+}
+
+#[test]
+fn sigterm_while_completing_an_upload_does_not_wait_for_ever() {
+    let world = World::serving(sample(TWO_PARTS));
+    let gate = hold(&world, Operation::CompleteMultipartUpload);
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&gate);
+
+    backup.signal(Signal::TERM);
+
+    backup.wait().code(143);
+    assert_nothing_is_left(&world);
 }
 
 #[test]
 fn sigterm_decides_the_exit_code_after_an_earlier_error() {
-    let world = World::serving(sample(300_000));
-    for _ in 0..2 {
-        ok(&backed_up(&world, &["s3://backups/prod"], &[]));
-    }
+    let world = serving();
+    world
+        .run("for _ in 1 2; do kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt; done")
+        .success();
     let keys = world.s3.keys(BUCKET, "prod");
-    let denied = Effect::Status(403, "AccessDenied".to_owned());
     let gate = Gate::closed();
-    for (key, effect) in [(&keys[1], denied), (&keys[0], Effect::Hold(gate.clone()))] {
-        let fault = Fault::new(Operation::GetObject, effect).key(key);
-        world.s3.inject(fault);
+    for (key, effect) in [
+        (&keys[1], access_denied()),
+        (&keys[0], Effect::Hold(gate.clone())),
+    ] {
+        world
+            .s3
+            .inject(Fault::new(Operation::GetObject, effect).key(key));
     }
-    let mut verify = world.command(e2e::programs().join("kubectl-etcdbackup"));
-    let verify = verify.args(["verify", "s3://backups/prod", "--all"]);
-    let child = verify.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let child = child.unwrap();
-    arrived(&gate, 1);
-    send(&child, Signal::TERM);
-    let (exit, said) = end(child);
-    assert!(said.contains("AccessDenied"), "{said}");
-    assert_eq!(exit, Some(143), "{said}");
-}
+    let mut verify = world
+        .script("kubectl-etcdbackup verify s3://backups/prod --all")
+        .start();
+    wait_at(&gate);
 
-/// Sends SIGTERM while `method` hangs on every node. Returns whether a snapshot was requested
-/// anyway, or `None` if the call may have timed out before the signal arrived.
-fn goes_on_without(method: &str) -> Option<bool> {
-    let world = World::serving(sample(LARGE));
-    // The role must allow the call. Otherwise Talos refuses it immediately and nothing hangs.
-    let operator = world.talos.talosconfig(&["os:operator"]).unwrap();
-    operator.write(&world.path("talosconfig")).unwrap();
-    for node in 0..3 {
-        let hang = talos_sim::Fault::Hang;
-        world.talos.inject_on(node, method, hang, None).unwrap();
-    }
-    let begun = Instant::now();
-    let child = start(&world, "prod");
-    while !asked(&world, method) {
-        assert!(begun.elapsed() < PATIENCE, "{method} was never called");
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    send(&child, Signal::TERM);
-    let (exit, said) = end(child);
-    assert_eq!(exit, Some(143), "{method}: {said}");
-    assert!(
-        said.contains("error: ") && said.contains("hint: "),
-        "{said}"
-    );
-    nothing_is_left(&world, &said);
-    (begun.elapsed() < CALL).then(|| asked(&world, "EtcdSnapshot"))
+    verify.signal(Signal::TERM);
+
+    verify.wait().code(143).stderr(contains("AccessDenied"));
 }
 
 #[test]
 fn sigterm_while_talos_does_not_answer_leaves_nothing() {
     for method in ["EtcdMemberList", "Version"] {
-        // On a busy machine the call may time out first, so try again.
-        let mut tries = (0..20).map(|_| goes_on_without(method));
-        let goes_on = tries.find_map(|outcome| outcome);
-        assert_eq!(goes_on, Some(false), "{method}");
+        let world = serving();
+        // The role must allow the call. Otherwise Talos refuses it immediately and nothing hangs.
+        as_role(&world, "os:operator");
+        for node in 0..3 {
+            let hang = talos_sim::Fault::Hang;
+            world.talos.inject_on(node, method, hang, None).unwrap();
+        }
+        let mut backup = start_backup(&world, "prod");
+        wait_until(&format!("{method} is called"), || asked(&world, method));
+
+        backup.signal(Signal::TERM);
+
+        backup.wait().refused(143, "interrupted");
+        assert_nothing_is_left(&world);
+        assert!(
+            !asked(&world, "EtcdSnapshot"),
+            "it went on without {method}"
+        );
     }
 }
 
 #[test]
 fn a_second_sigterm_exits_immediately() {
-    let world = World::serving(sample(LARGE));
-    let gate = Gate::closed();
-    let hold = || Effect::Hold(gate.clone());
-    world.s3.inject(Fault::new(Operation::UploadPart, hold()));
-    world
-        .s3
-        .inject(Fault::new(Operation::AbortMultipartUpload, Effect::Hang));
-    let child = start(&world, "prod");
-    arrived(&gate, 1);
-    send(&child, Signal::TERM);
-    std::thread::sleep(Duration::from_millis(700));
-    send(&child, Signal::TERM);
-    let (exit, said) = end(child);
-    assert_eq!(exit, Some(143), "{said}");
+    let world = World::serving(sample(TWO_PARTS));
+    let parts = hold(&world, Operation::UploadPart);
+    let abort = hold(&world, Operation::AbortMultipartUpload);
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&parts);
+
+    backup.signal(Signal::TERM);
+    wait_at(&abort);
+    backup.signal(Signal::TERM);
+
+    let ended = backup.wait().code(143);
     let open = world.s3.uploads(BUCKET);
     assert_eq!(
         open.len(),
@@ -221,46 +195,90 @@ fn a_second_sigterm_exits_immediately() {
         "the upload stays open because the abort hangs"
     );
     // After the second signal, the program does not wait to report the upload that it leaves open.
-    assert!(!said.contains(&open[0].id), "{said}");
+    ended.stderr(contains(&open[0].id).not());
 }
 
 #[test]
 fn a_hanging_abort_is_given_up_and_reported() {
-    let world = World::serving(sample(LARGE));
-    let gate = Gate::closed();
-    world.s3.inject(Fault::new(
-        Operation::UploadPart,
-        Effect::Hold(gate.clone()),
-    ));
+    let world = World::serving(sample(TWO_PARTS));
+    let gate = hold(&world, Operation::UploadPart);
     world
         .s3
         .inject(Fault::new(Operation::AbortMultipartUpload, Effect::Hang));
-    let child = start(&world, "prod");
-    arrived(&gate, 1);
-    send(&child, Signal::TERM);
-    let (exit, said) = end(child);
-    assert_eq!(exit, Some(143), "{said}");
-    let open = world.s3.uploads(BUCKET);
-    assert!(said.contains(&open[0].id), "{said}");
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&gate);
+
+    backup.signal(Signal::TERM);
+
+    backup
+        .wait()
+        .code(143)
+        .stderr(contains(&world.s3.uploads(BUCKET)[0].id));
 }
 
 #[test]
 fn sigkill_leaves_an_open_upload_but_no_object() {
-    let world = World::serving(sample(LARGE));
-    let gate = Gate::closed();
-    world
-        .s3
-        .inject(Fault::new(Operation::UploadPart, Effect::Hold(gate.clone())).part(2));
-    let child = start(&world, "prod");
-    arrived(&gate, 1);
-    send(&child, Signal::KILL);
-    assert_eq!(end(child).0, None);
+    let world = World::serving(sample(TWO_PARTS));
+    let gate = hold_second_part(&world);
+    let mut backup = start_backup(&world, "prod");
+    wait_at(&gate);
+
+    backup.signal(Signal::KILL);
+
+    backup.wait().interrupted();
     assert!(world.s3.all_keys(BUCKET).is_empty());
     assert_eq!(
         world.s3.uploads(BUCKET).len(),
         1,
         "the upload must be listed as open"
     );
+}
+
+#[test]
+fn backups_killed_at_each_request_are_never_listed_as_complete() {
+    let world = World::serving(sample(TWO_PARTS));
+
+    // Only the manifest comes after the object is complete.
+    for (operation, complete) in [
+        (Operation::CreateMultipartUpload, 0),
+        (Operation::UploadPart, 0),
+        (Operation::CompleteMultipartUpload, 0),
+        (Operation::PutObject, 1),
+    ] {
+        world.s3.clear_faults();
+        let gate = hold(&world, operation);
+        let mut backup = start_backup(&world, "prod");
+        wait_at(&gate);
+
+        backup.signal(Signal::KILL);
+
+        backup.wait().interrupted();
+        assert_eq!(
+            world.s3.keys(BUCKET, "prod").len(),
+            complete,
+            "{operation:?}"
+        );
+    }
+
+    let stored = world.s3.keys(BUCKET, "prod").remove(0);
+    check_pull(&world, &stored, TWO_PARTS).unwrap();
+    assert_eq!(listed_snapshots(&world, "prod"), BTreeSet::from([stored]));
+}
+
+/// The keys that `list` shows. Each must have the state of a complete backup.
+fn listed_snapshots(world: &World, prefix: &str) -> BTreeSet<String> {
+    let entries = world
+        .run(&format!(
+            "kubectl-etcdbackup list s3://backups/{prefix} -o json"
+        ))
+        .json();
+
+    let mut keys = BTreeSet::new();
+    for entry in entries.as_array().unwrap() {
+        assert_eq!(entry["state"], "snapshot", "{entry}");
+        keys.insert(entry["key"].as_str().unwrap().to_owned());
+    }
+    keys
 }
 
 /// Random numbers that can be reproduced with the printed seed.
@@ -276,21 +294,14 @@ impl Dice {
     }
 }
 
-/// Outcomes of the random test.
-#[derive(Debug, Default)]
-struct Met {
-    stopped: usize,
-    killed: usize,
-    finished: usize,
-    left_open: usize,
-}
-
 /// Number of open uploads started since `begin`, according to the time in their keys. Older ones
 /// are ignored because the server may still be handling a request of a killed program.
 fn open_since(world: &World, prefix: &str, begin: &str) -> usize {
     let start = format!("{prefix}/");
-    let uploads = world.s3.uploads(BUCKET);
-    uploads
+
+    world
+        .s3
+        .uploads(BUCKET)
         .iter()
         .filter(|upload| upload.key.starts_with(&start) && time_of(&upload.key) >= begin)
         .count()
@@ -303,79 +314,77 @@ fn time_of(key: &str) -> &str {
 }
 
 /// Starts and kills backups until the time is up and both signals have hit a running backup, which
-/// can take longer on a busy machine. Returns the outcomes and all stored keys.
-fn soak(world: &World, prefix: &str, mut dice: Dice, longest: u64) -> (Met, BTreeSet<String>) {
-    let (mut met, mut seen) = (Met::default(), BTreeSet::new());
+/// can take longer on a busy machine.
+fn soak(world: &World, prefix: &str, mut dice: Dice, longest_millis: u64) {
+    let mut stopped = 0;
+    let mut killed = 0;
+    let mut pulled = BTreeSet::new();
     let begun = Instant::now();
-    let met_both = |met: &Met| met.stopped > 0 && met.killed > 0;
-    while begun.elapsed() < SOAK || !met_both(&met) && begun.elapsed() < SOAK * 10 {
+
+    while begun.elapsed() < SOAK || stopped == 0 || killed == 0 {
+        assert!(
+            begun.elapsed() < SOAK * 10,
+            "stopped {stopped}, killed {killed}"
+        );
         let signal = [Signal::TERM, Signal::KILL][usize::from(dice.below(2) == 0)];
-        let begin = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ");
-        let begin = begin.to_string();
-        let child = start(world, prefix);
-        std::thread::sleep(Duration::from_millis(dice.below(longest)));
-        send(&child, signal);
-        let (exit, said) = end(child);
-        let left = open_since(world, prefix, &begin);
-        match (signal, exit) {
-            (_, Some(0)) => met.finished += 1,
-            (Signal::TERM, exit) => {
-                // The signal ends the program directly if it arrives before the handler is
-                // installed.
-                assert!(matches!(exit, Some(143) | None), "{exit:?}: {said}");
-                assert_eq!(left, 0, "an upload stays open: {said}");
-                met.stopped += 1;
+        let begin = format!("{:.3}", jiff::Timestamp::now());
+
+        let mut backup = world
+            .script(&format!(
+                "kubectl-etcdbackup now --direct s3://backups/{prefix} -R recipients.txt {IN_PARTS}"
+            ))
+            .start();
+        std::thread::sleep(Duration::from_millis(dice.below(longest_millis)));
+        backup.signal(signal);
+        let ended = backup.wait();
+
+        let stderr = ended.stderr_text();
+        match (signal, ended.get_output().status.code()) {
+            (_, Some(0)) => {}
+            // The signal ends the program directly if it arrives before the handler is installed.
+            (Signal::TERM, Some(143) | None) => {
+                let open = open_since(world, prefix, &begin);
+                assert_eq!(open, 0, "an upload stays open: {stderr}");
+                stopped += 1;
             }
-            _ => {
-                assert_eq!(exit, None, "{said}");
-                met.killed += 1;
-                met.left_open += left;
-            }
+            (Signal::KILL, None) => killed += 1,
+            (_, exit) => panic!("{exit:?} after {signal:?}: {stderr}"),
         }
-        let new = world.s3.keys(BUCKET, prefix).into_iter();
-        for key in new.filter(|key| seen.insert(key.clone())) {
-            check_pull(world, &key, LARGE).unwrap();
+        pull_new(world, world.s3.keys(BUCKET, prefix), &mut pulled);
+    }
+
+    // The store may have completed the last request of a killed program since then.
+    let listed = listed_snapshots(world, prefix);
+    pull_new(world, listed.clone(), &mut pulled);
+    assert_eq!(listed, pulled);
+}
+
+fn pull_new(world: &World, keys: impl IntoIterator<Item = String>, pulled: &mut BTreeSet<String>) {
+    for key in keys {
+        if pulled.insert(key.clone()) {
+            check_pull(world, &key, THREE_PARTS).unwrap();
         }
     }
-    (met, seen)
 }
 
 #[test]
+#[ignore = "long: kills backups for 25 seconds"]
 fn backups_killed_at_random_moments_are_never_listed_as_complete() {
-    let seed = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
-    let seed = std::env::var("ETCDBACKUP_TEST_SEED").map_or(seed, |seed| seed.parse().unwrap());
+    let seed = std::env::var("ETCDBACKUP_TEST_SEED").map_or_else(
+        |_| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs(),
+        |seed| seed.parse().unwrap(),
+    );
     println!("ETCDBACKUP_TEST_SEED={seed}");
-    let world = World::serving(sample(LARGE));
-    let begun = Instant::now();
-    assert_eq!(end(start(&world, "whole")).0, Some(0));
-    let longest = u64::try_from(begun.elapsed().as_millis()).unwrap() * 2;
-    std::thread::scope(|scope| {
-        let soaks = [0, 1, 2].map(|number| {
-            let (world, dice) = (&world, Dice(seed.wrapping_add(number)));
-            scope.spawn(move || {
-                let prefix = format!("prod{number}");
-                let (met, seen) = soak(world, &prefix, dice, longest);
-                println!("{met:?}");
-                check_listing(world, &prefix, &seen);
-                met
-            })
-        });
-        let met = soaks.map(|soak| soak.join().unwrap());
-        let stopped: usize = met.iter().map(|met| met.stopped).sum();
-        let killed: usize = met.iter().map(|met| met.killed).sum();
-        assert!(stopped > 0 && killed > 0, "{met:?}");
-    });
-}
+    let world = &World::serving(sample(THREE_PARTS));
 
-/// Checks that the listing contains exactly the snapshots that were verified.
-fn check_listing(world: &World, prefix: &str, seen: &BTreeSet<String>) {
-    let destination = format!("s3://{BUCKET}/{prefix}");
-    let list = world.ours("kubectl-etcdbackup", &["list", &destination, "-o", "json"]);
-    let entries: serde_json::Value = serde_json::from_slice(&list.stdout).unwrap();
-    let mut listed = BTreeSet::new();
-    for entry in entries.as_array().unwrap() {
-        assert_eq!(entry["state"], "snapshot", "{entry}");
-        listed.insert(entry["key"].as_str().unwrap().to_owned());
-    }
-    assert_eq!(&listed, seen);
+    let begun = Instant::now();
+    start_backup(world, "whole").wait().success();
+    let longest_millis = u64::try_from(begun.elapsed().as_millis()).unwrap() * 2;
+
+    std::thread::scope(|scope| {
+        for number in 0..3 {
+            let dice = Dice(seed.wrapping_add(number));
+            scope.spawn(move || soak(world, &format!("prod{number}"), dice, longest_millis));
+        }
+    });
 }

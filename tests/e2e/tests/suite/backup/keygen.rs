@@ -2,31 +2,36 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use e2e::{World, text};
-
-use crate::support::{ok, refused};
+use e2e::kubernetes::fixture;
+use e2e::prelude::*;
 
 #[test]
 fn a_new_key_encrypts_and_opens_the_first_backup() {
-    let world = World::with_etcd();
-    let first_backup = world.shell(
-        "kubectl-etcdbackup keygen -o new.txt
-         kubectl-etcdbackup keygen -y new.txt > new.pub
-         kubectl-etcdbackup now --direct s3://backups/first -R new.pub
-         kubectl-etcdbackup verify s3://backups/first --deep -i new.txt",
-    );
-    ok(&first_backup);
+    let world = World::serving(fixture("small"));
+
+    world
+        .run(
+            "kubectl-etcdbackup keygen -o new.txt
+             kubectl-etcdbackup keygen -y new.txt > new.pub
+             kubectl-etcdbackup now --direct s3://backups/first -R new.pub
+             kubectl-etcdbackup verify s3://backups/first --deep -i new.txt",
+        )
+        .success();
+
     let file = world.path("new.txt");
     let mode = std::fs::metadata(&file).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
-    let same = world.shell("cmp <(age-keygen -y new.txt) new.pub");
-    ok(&same);
+    world.run("cmp <(age-keygen -y new.txt) new.pub").success();
+
     // An existing key is never overwritten, because older backups need it.
     let before = std::fs::read(&file).unwrap();
-    let again = world.ours("kubectl-etcdbackup", &["keygen", "-o", "new.txt"]);
-    refused(&again, 74, "keep the old key");
+    world
+        .run("kubectl-etcdbackup keygen -o new.txt")
+        .refused(74, "keep the old key");
     assert_eq!(std::fs::read(&file).unwrap(), before);
-    let none = world.ours("kubectl-etcdbackup", &["keygen", "-y", "new.pub"]);
-    refused(&none, 78, "cannot read an age identity");
-    assert!(text(&none.stdout).is_empty());
+
+    world
+        .run("kubectl-etcdbackup keygen -y new.pub")
+        .refused(78, "cannot read an age identity")
+        .stdout(is_empty());
 }

@@ -1,100 +1,86 @@
 //! Complete backups and restores, and the failures that must never produce a stored backup.
 
-use std::process::Stdio;
-use std::time::Duration;
+use std::net::TcpListener;
 
-use e2e::{BUCKET, World, readme_pipelines, text, tool};
-use talos_sim::{Fault, Simulator};
+use e2e::prelude::*;
+use e2e::readme_pipelines;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+use talos_sim::{Fault, Simulator, Validity};
 
-use crate::support::{SIZE, code, ok, refused, serving};
+use super::configs::as_role;
+use super::{break_all_nodes, wait_until};
+use crate::support::{SIZE, asked, sample, serving};
+
+const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+
+/// Replaces the talosconfig by that of an administrator whose certificate comes from `issuer`.
+fn as_admin_of(world: &World, issuer: &World, validity: Validity) {
+    let identity = issuer
+        .talos
+        .authority()
+        .client(&["os:admin"], validity)
+        .unwrap();
+    let config = world.talos.talosconfig_for(identity);
+    config.write(&world.path("talosconfig")).unwrap();
+}
 
 #[test]
 fn a_snapshot_of_a_real_etcd_is_pushed_pulled_and_restored() {
     let world = World::with_etcd();
+
     for pipeline in readme_pipelines() {
-        ok(&world.shell(&pipeline));
+        world.run(&pipeline).success();
     }
-    ok(&world.shell(
-        "talosctl-snapshot-take -o original.snapshot
-         talosctl-snapshot-push -f original.snapshot s3://backups/proof -R recipients.txt
-         talosctl-snapshot-pull s3://backups/proof -i key.txt -o back.snapshot
-         cmp original.snapshot back.snapshot",
-    ));
-    let etcdutl = tool("etcd-3.5/etcdutl");
-    let restored = world
-        .command(etcdutl)
-        .args([
-            "snapshot",
-            "restore",
-            "back.snapshot",
-            "--data-dir",
-            "restored",
-        ])
-        .output()
-        .unwrap();
-    assert!(restored.status.success(), "{}", text(&restored.stderr));
-    let restored = world
-        .command(tool("etcd-3.4/etcdctl"))
-        .env("ETCDCTL_API", "3")
-        .args([
-            "snapshot",
-            "restore",
-            "back.snapshot",
-            "--data-dir",
-            "restored-3.4",
-        ])
-        .output()
-        .unwrap();
-    assert!(restored.status.success(), "{}", text(&restored.stderr));
+
+    world
+        .run(
+            "talosctl-snapshot-take -o original.snapshot
+             talosctl-snapshot-push -f original.snapshot s3://backups/proof -R recipients.txt
+             talosctl-snapshot-pull s3://backups/proof -i key.txt -o back.snapshot
+             cmp original.snapshot back.snapshot
+             $TOOLS/etcd-3.5/etcdutl snapshot restore back.snapshot --data-dir restored
+             ETCDCTL_API=3 $TOOLS/etcd-3.4/etcdctl snapshot restore back.snapshot --data-dir restored-3.4",
+        )
+        .success();
 }
 
 #[test]
 fn stored_backups_open_with_age_and_zstd() {
     let world = serving();
-    let now = world.ours(
-        "kubectl-etcdbackup",
-        &[
-            "now",
-            "--direct",
-            "s3://backups/prod",
-            "-R",
-            "recipients.txt",
-            "--cluster-name",
-            "prod",
-            "-o",
-            "name",
-        ],
-    );
-    ok(&now);
-    let url = text(&now.stdout);
+
+    let url = world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --cluster-name prod -o name")
+        .success()
+        .stdout_text();
+
     let keys = world.s3.keys(BUCKET, "prod");
     assert_eq!(keys.len(), 1, "{keys:?}");
-    assert_eq!(url.trim(), format!("s3://{BUCKET}/{}", keys[0]));
-    let stored = world.path("stored");
-    std::fs::write(&stored, world.s3.object(BUCKET, &keys[0]).unwrap()).unwrap();
-    let opened = world
-        .command(tool("age/age"))
-        .args(["-d", "-i", "key.txt"])
-        .arg(&stored)
-        .output()
-        .unwrap();
-    assert_eq!(opened.stdout[..4], [0x28, 0xb5, 0x2f, 0xfd], "not zstd");
+    assert_eq!(url.trim(), format!("s3://backups/{}", keys[0]));
     assert_eq!(world.s3.keys(BUCKET, "prod/.manifest").len(), 2);
-    let pulled = world.ours(
-        "talosctl-snapshot-pull",
-        &[url.trim(), "-i", "key.txt", "-o", "back"],
-    );
-    ok(&pulled);
-    assert_eq!(
-        std::fs::read(world.path("back")).unwrap(),
-        talos_sim::sample::snapshot(SIZE)
+
+    let object = world.s3.object(BUCKET, &keys[0]).unwrap();
+    std::fs::write(world.path("stored"), object).unwrap();
+    let opened = world.run("age -d -i key.txt stored").success();
+    assert_eq!(opened.get_output().stdout[..4], ZSTD_MAGIC);
+
+    world
+        .run(&format!(
+            "talosctl-snapshot-pull {} -i key.txt -o back",
+            url.trim()
+        ))
+        .success();
+    assert!(
+        std::fs::read(world.path("back")).unwrap() == sample(SIZE),
+        "other bytes came back"
     );
 }
 
 #[test]
 fn truncated_streams_are_never_published() {
     let world = serving();
-    let length = talos_sim::sample::snapshot(SIZE).len() as u64;
+    let length = sample(SIZE).len() as u64;
+
     for cut in [
         0,
         1,
@@ -107,24 +93,19 @@ fn truncated_streams_are_never_published() {
         length - 1,
     ] {
         world.talos.clear_faults().unwrap();
-        (0..3).for_each(|node| world.talos.inject(node, Fault::CutWithOk(cut)).unwrap());
-        let now = world.ours(
-            "kubectl-etcdbackup",
-            &[
-                "now",
-                "--direct",
-                "s3://backups/prod",
-                "-R",
-                "recipients.txt",
-            ],
-        );
-        refused(&now, 75, "nothing was stored");
+        break_all_nodes(&world, &Fault::CutWithOk(cut));
+
+        world
+            .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt")
+            .refused(75, "nothing was stored");
         assert!(
             world.s3.keys(BUCKET, "prod").is_empty(),
             "published a cut at {cut}"
         );
-        let take = world.ours("talosctl-snapshot-take", &["-o", "taken"]);
-        refused(&take, 75, "node ");
+
+        world
+            .run("talosctl-snapshot-take -o taken")
+            .refused(75, "node ");
         assert!(!world.path("taken").exists() && !world.path("taken.part").exists());
     }
 }
@@ -138,106 +119,74 @@ fn a_backup_skips_a_broken_member() {
         Fault::Down,
     ] {
         let world = serving();
-        let shown = format!("{fault:?}");
-        world.talos.inject(0, fault.clone()).unwrap();
-        world.talos.inject(1, fault).unwrap();
-        let now = world.ours(
-            "kubectl-etcdbackup",
-            &[
-                "now",
-                "--direct",
-                "s3://backups/prod",
-                "-R",
-                "recipients.txt",
-            ],
-        );
-        assert_eq!(code(&now), 0, "{shown}: {}", text(&now.stderr));
-        assert_eq!(world.s3.keys(BUCKET, "prod").len(), 1, "{shown}");
+        for node in 0..2 {
+            world.talos.inject(node, fault.clone()).unwrap();
+        }
+
+        world
+            .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt")
+            .append_context("fault", format!("{fault:?}"))
+            .success();
+
+        assert_eq!(world.s3.keys(BUCKET, "prod").len(), 1, "{fault:?}");
     }
 }
 
 #[test]
 fn errors_for_wrong_input_have_a_cause_and_a_hint() {
     let world = serving();
-    let push = |input: &str| {
-        world.shell(&format!(
-            "{input} | talosctl-snapshot-push s3://backups/prod -R recipients.txt"
-        ))
-    };
-    refused(
-        &push(
+
+    for (input, words) in [
+        (
             "printf 'this is no snapshot, it is a text that is longer than a page header of eighty bytes.....'",
+            "not an etcd snapshot",
         ),
-        65,
-        "not an etcd snapshot",
-    );
-    refused(&push(":"), 65, "the snapshot is empty");
-    refused(
-        &push("talosctl-snapshot-take -q | head -c 20000"),
-        65,
-        "the snapshot is truncated",
-    );
-    let bare = world.ours(
-        "talosctl-snapshot-push",
-        &["-f", "key.txt", "s3://backups/prod"],
-    );
-    refused(&bare, 2, "no recipient");
-    let unknown = world.ours(
-        "talosctl-snapshot-push",
-        &["-f", "key.txt", "s3://backups/prod", "-r", "nonsense"],
-    );
-    refused(&unknown, 78, "recipient");
-    let quantum = world.ours(
-        "talosctl-snapshot-push",
-        &["-f", "key.txt", "s3://backups/prod", "-r", "age1pq1qqqq"],
-    );
-    assert_eq!(code(&quantum), 78);
+        (":", "the snapshot is empty"),
+        (
+            "talosctl-snapshot-take -q | head -c 20000",
+            "the snapshot is truncated",
+        ),
+    ] {
+        world
+            .run(&format!(
+                "{input} | talosctl-snapshot-push s3://backups/prod -R recipients.txt"
+            ))
+            .refused(65, words);
+    }
+    world
+        .run("talosctl-snapshot-push -f key.txt s3://backups/prod")
+        .refused(2, "no recipient");
+    world
+        .run("talosctl-snapshot-push -f key.txt s3://backups/prod -r nonsense")
+        .refused(78, "recipient");
+    world
+        .run("talosctl-snapshot-push -f key.txt s3://backups/prod -r age1pq1qqqq")
+        .code(78);
     assert!(world.s3.keys(BUCKET, "prod").is_empty());
-    ok(&world.shell(
-        "talosctl-snapshot-take | talosctl-snapshot-push s3://backups/prod -R recipients.txt",
-    ));
-    ok(&world.shell("age-keygen -o other.txt 2>/dev/null"));
-    let wrong = world.ours(
-        "talosctl-snapshot-pull",
-        &["s3://backups/prod", "-i", "other.txt", "-o", "back"],
-    );
-    refused(&wrong, 65, "none of the identities");
+
+    world
+        .run(
+            "talosctl-snapshot-take | talosctl-snapshot-push s3://backups/prod -R recipients.txt
+             age-keygen -o other.txt",
+        )
+        .success();
+    world
+        .run("talosctl-snapshot-pull s3://backups/prod -i other.txt -o back")
+        .refused(65, "none of the identities");
     assert!(!world.path("back").exists() && !world.path("back.part").exists());
 }
 
 #[test]
 fn role_and_certificate_errors_are_distinguished() {
     let world = serving();
-    let now = || {
-        world.ours(
-            "kubectl-etcdbackup",
-            &[
-                "now",
-                "--direct",
-                "s3://backups/prod",
-                "-R",
-                "recipients.txt",
-            ],
-        )
-    };
-    world
-        .talos
-        .talosconfig(&["os:reader"])
-        .unwrap()
-        .write(&world.path("talosconfig"))
-        .unwrap();
-    refused(&now(), 77, "os:reader");
-    let expired = world
-        .talos
-        .authority()
-        .client(&["os:admin"], talos_sim::Validity::expired())
-        .unwrap();
-    world
-        .talos
-        .talosconfig_for(expired)
-        .write(&world.path("talosconfig"))
-        .unwrap();
-    refused(&now(), 77, "expired");
+    let now = "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt";
+
+    as_role(&world, "os:reader");
+    world.run(now).refused(77, "os:reader");
+
+    as_admin_of(&world, &world, Validity::expired());
+    world.run(now).refused(77, "expired");
+
     assert!(world.s3.keys(BUCKET, "prod").is_empty());
 }
 
@@ -245,216 +194,158 @@ fn role_and_certificate_errors_are_distinguished() {
 fn a_worker_endpoint_is_reported() {
     let talos = Simulator::builder()
         .workers(1)
-        .snapshot_bytes(talos_sim::sample::snapshot(SIZE))
+        .snapshot_bytes(sample(SIZE))
         .start()
         .unwrap();
-    let world = World::around(talos);
-    let node = world.talos.address(0);
-    let worker = world.talos.address(3);
-    let taken = world.ours(
-        "talosctl-snapshot-take",
-        &["-n", &node, "-e", &worker, "-o", "taken"],
-    );
-    refused(&taken, 78, "worker");
+
+    World::around(talos)
+        .run("talosctl-snapshot-take -n $NODE1 -e $NODE4 -o taken")
+        .refused(78, "worker");
 }
 
 #[test]
 fn backups_from_talos_backup_are_listed_without_those_of_longer_prefixes() {
     let world = serving();
-    world.s3.put(
-        BUCKET,
-        "prod/prod-2026-01-02T03:04:05+02:00.snap.age",
-        &[7; 600],
-    );
-    world.s3.put(
-        BUCKET,
+    let with_offset = "prod/prod-2026-01-02T03:04:05+02:00.snap.age";
+    let future = "prod/future-2999-01-02T03:04:05Z.snap";
+    for key in [
+        with_offset,
         "prod-eu/prod-eu-2026-01-02T03:04:05Z.snap.age",
-        &[7; 600],
-    );
+        "prod/other-2026-01-02T03:04:05Z.snap",
+        future,
+    ] {
+        world.s3.put(BUCKET, key, &[7; 600]);
+    }
+
+    let listed = world
+        .run("kubectl-etcdbackup list s3://backups/prod -o json")
+        .success()
+        .json();
+
+    let entries = listed.as_array().unwrap();
+    let state_of = |key: &str| &entries.iter().find(|entry| entry["key"] == key).unwrap()["state"];
+    assert_eq!(entries.len(), 3, "{listed}");
+    assert_eq!(state_of(with_offset), "snapshot");
+    assert_eq!(state_of(future), "future-dated");
+
     world
-        .s3
-        .put(BUCKET, "prod/other-2026-01-02T03:04:05Z.snap", &[7; 600]);
+        .run("kubectl-etcdbackup list s3://backups/prod --max-age 12h")
+        .code(1);
     world
-        .s3
-        .put(BUCKET, "prod/future-2999-01-02T03:04:05Z.snap", &[7; 600]);
-    let list = world.ours(
-        "kubectl-etcdbackup",
-        &["list", "s3://backups/prod", "-o", "json"],
-    );
-    ok(&list);
-    let entries: serde_json::Value = serde_json::from_slice(&list.stdout).unwrap();
-    let states: Vec<(&str, &str)> = entries
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|entry| {
-            (
-                entry["key"].as_str().unwrap(),
-                entry["state"].as_str().unwrap(),
-            )
-        })
-        .collect();
-    assert_eq!(states.len(), 3, "{states:?}");
-    assert!(
-        states.contains(&("prod/prod-2026-01-02T03:04:05+02:00.snap.age", "snapshot")),
-        "{states:?}"
-    );
-    assert!(
-        states.contains(&("prod/future-2999-01-02T03:04:05Z.snap", "future-dated")),
-        "{states:?}"
-    );
-    let stale = world.ours(
-        "kubectl-etcdbackup",
-        &["list", "s3://backups/prod", "--max-age", "12h"],
-    );
-    assert_eq!(code(&stale), 1);
-    let pull = world.ours(
-        "talosctl-snapshot-pull",
-        &["s3://backups/prod", "-i", "key.txt", "-o", "back"],
-    );
-    refused(&pull, 2, "--cluster-name");
+        .run("talosctl-snapshot-pull s3://backups/prod -i key.txt -o back")
+        .refused(2, "--cluster-name");
 }
 
 #[test]
 fn a_signal_stops_a_backup_and_leaves_nothing() {
     let world = serving();
-    for node in 0..3 {
-        world
-            .talos
-            .inject(node, Fault::StallAfter(100_000))
-            .unwrap();
-    }
-    let mut child = world
-        .command(e2e::programs().join("kubectl-etcdbackup"))
-        .args([
-            "now",
-            "--direct",
-            "s3://backups/prod",
-            "-R",
-            "recipients.txt",
-        ])
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    std::thread::sleep(Duration::from_millis(800));
-    let killed = world
-        .command("kill")
-        .args(["-TERM", &child.id().to_string()])
-        .status()
-        .unwrap();
-    assert!(killed.success());
-    assert_eq!(child.wait().unwrap().code(), Some(143));
+    break_all_nodes(&world, &Fault::StallAfter(100_000));
+    let mut backup = world
+        .script("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt")
+        .start();
+    wait_until("the snapshot is requested", || {
+        asked(&world, "EtcdSnapshot")
+    });
+
+    backup.signal(Signal::TERM);
+
+    backup.wait().code(143);
     assert!(world.s3.keys(BUCKET, "prod").is_empty());
 }
 
 #[test]
 fn two_destinations_get_the_same_object_in_one_pass() {
     let world = serving();
-    std::fs::create_dir(world.path("nas")).unwrap();
-    let folder = format!("file://{}", world.path("nas").display());
-    let push = world.shell(&format!("talosctl-snapshot-take | talosctl-snapshot-push s3://backups/prod {folder} -R recipients.txt --cluster-name prod -o json"));
-    ok(&push);
-    let receipt: serde_json::Value = serde_json::from_slice(&push.stdout).unwrap();
+
+    let receipt = world
+        .run(
+            "mkdir nas
+             talosctl-snapshot-take |
+                 talosctl-snapshot-push s3://backups/prod file://$PWD/nas -R recipients.txt --cluster-name prod -o json",
+        )
+        .success()
+        .json();
+
     assert_eq!(receipt["copies"].as_array().unwrap().len(), 2);
-    let last = world.shell("ls nas | sort | tail -1");
-    let name = text(&last.stdout);
-    assert!(name.trim().ends_with(".snap.zst.age"), "{name}");
-    let far = world
-        .s3
-        .object(BUCKET, &world.s3.keys(BUCKET, "prod")[0])
-        .unwrap();
-    assert_eq!(
-        far,
-        std::fs::read(world.path("nas").join(name.trim())).unwrap()
-    );
+    let key = &world.s3.keys(BUCKET, "prod")[0];
+    std::fs::write(world.path("from-s3"), world.s3.object(BUCKET, key).unwrap()).unwrap();
+    world.run("cmp from-s3 nas/*.snap.zst.age").success();
 }
 
 #[test]
 fn an_endpoint_that_closes_every_connection_is_skipped() {
     let world = serving();
-    let balancer = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let closed = balancer.local_addr().unwrap().to_string();
+    let balancer = TcpListener::bind("127.0.0.1:0").unwrap();
+    let closing = balancer.local_addr().unwrap().to_string();
     std::thread::spawn(move || balancer.incoming().for_each(drop));
-    let node = world.talos.address(0);
-    let endpoints = format!("{closed},{}", world.talos.address(1));
-    let taken = world.ours(
-        "talosctl-snapshot-take",
-        &["-n", &node, "-e", &endpoints, "-o", "taken"],
-    );
-    ok(&taken);
-    let alone = world.ours(
-        "talosctl-snapshot-take",
-        &["-n", &node, "-e", &closed, "-o", "other"],
-    );
-    refused(&alone, 69, &closed);
+
+    world
+        .run(&format!(
+            "talosctl-snapshot-take -n $NODE1 -e {closing},$NODE2 -o taken"
+        ))
+        .success();
+    world
+        .run(&format!(
+            "talosctl-snapshot-take -n $NODE1 -e {closing} -o other"
+        ))
+        .refused(69, &closing);
 }
 
 #[test]
 fn a_certificate_from_another_cluster_is_not_retried() {
     let world = serving();
-    let take = || world.ours("talosctl-snapshot-take", &["-o", "taken"]);
     let other = serving();
-    let stranger = other
-        .talos
-        .authority()
-        .client(&["os:admin"], talos_sim::Validity::year())
-        .unwrap();
+
+    as_admin_of(&world, &other, Validity::year());
     world
-        .talos
-        .talosconfig_for(stranger)
-        .write(&world.path("talosconfig"))
-        .unwrap();
-    refused(&take(), 77, "belongs to another cluster");
+        .run("talosctl-snapshot-take -o taken")
+        .refused(77, "belongs to another cluster");
+
     let mut distrusting = world.talos.talosconfig(&["os:admin"]).unwrap();
     distrusting.authority = other.talos.authority().pem();
     distrusting.write(&world.path("talosconfig")).unwrap();
-    refused(&take(), 77, "certificate");
+    world
+        .run("talosctl-snapshot-take -o taken")
+        .refused(77, "certificate");
 }
 
 #[test]
 fn a_lost_connection_is_a_temporary_failure() {
     let world = serving();
-    for node in 0..3 {
-        world.talos.inject(node, Fault::Reset(50_000)).unwrap();
-    }
-    let taken = world.ours("talosctl-snapshot-take", &["-o", "taken"]);
-    refused(&taken, 75, "node ");
+    break_all_nodes(&world, &Fault::Reset(50_000));
+
+    world
+        .run("talosctl-snapshot-take -o taken")
+        .refused(75, "node ");
 }
 
 #[test]
 fn the_manifest_describes_the_origin_as_far_as_the_role_allows() {
     let world = serving();
-    let manifest = |role: &str, folder: &str| {
+    let manifest_as = |role: &str| {
+        as_role(&world, role);
         world
-            .talos
-            .talosconfig(&[role])
-            .unwrap()
-            .write(&world.path("talosconfig"))
-            .unwrap();
-        let folder = world.path(folder);
-        std::fs::create_dir(&folder).unwrap();
-        let to = format!("file://{}", folder.display());
-        ok(&world.ours(
-            "kubectl-etcdbackup",
-            &["now", "--direct", &to, "-R", "recipients.txt"],
-        ));
-        let manifests = std::fs::read_dir(folder.join(".manifest")).unwrap();
-        let mut files = manifests.flatten().map(|file| file.path());
-        let file = files.find(|file| file.extension().is_some_and(|end| end == "json"));
-        let text = std::fs::read(file.unwrap()).unwrap();
-        serde_json::from_slice::<serde_json::Value>(&text).unwrap()
+            .run(
+                "rm -rf nas; mkdir nas
+                 kubectl-etcdbackup now --direct file://$PWD/nas -R recipients.txt > /dev/null
+                 cat nas/.manifest/*.json",
+            )
+            .success()
+            .json()
     };
-    let backup = manifest("os:etcd:backup", "backup");
+
+    let backup = manifest_as("os:etcd:backup");
     assert_eq!(backup["etcd_version"], "3.6.9");
-    assert_eq!(backup["talos_version"], serde_json::Value::Null);
+    assert_eq!(backup["talos_version"], Value::Null);
     let unknown = backup["unknown"].to_string();
     assert!(unknown.contains("Talos version unknown"), "{unknown}");
-    let admin = manifest("os:admin", "admin");
+
+    let admin = manifest_as("os:admin");
     assert!(
         admin["talos_version"].as_str().unwrap().starts_with("v1."),
         "{admin}"
     );
-    assert_eq!(admin["unknown"], serde_json::json!([]));
+    assert_eq!(admin["unknown"], json!([]));
     assert_eq!(admin["talos_ca"], backup["talos_ca"]);
     assert_eq!(admin["talos_ca"].as_str().unwrap().len(), 64);
 }

@@ -3,15 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use e2e::{BUCKET, World, text};
+use e2e::prelude::*;
 use jiff::{SignedDuration, Timestamp};
 use s3_sim::{Listing, Rules};
 
-use crate::catalogue::prune::at;
-use crate::support::{ok, serving};
+use super::run_at;
+use crate::support::serving;
 
-const PLACE: &str = "s3://backups/prod";
 const NEWEST: &str = "2026-03-01T00:00:00Z";
+const LISTINGS: [Listing; 3] = [
+    Listing::RepeatedKeys,
+    Listing::OverlappingPages,
+    Listing::WithoutTokens,
+];
 
 /// Lists in this way, with a few objects on each page.
 fn list_like_this(world: &World, listing: Listing) {
@@ -22,45 +26,38 @@ fn list_like_this(world: &World, listing: Listing) {
     });
 }
 
-const LISTINGS: [Listing; 3] = [
-    Listing::RepeatedKeys,
-    Listing::OverlappingPages,
-    Listing::WithoutTokens,
-];
+/// Runs a command that prints one URL per line, and counts them.
+#[track_caller]
+fn count_urls(world: &World, command: &str) -> usize {
+    run_at(world, NEWEST, command)
+        .success()
+        .stdout_text()
+        .lines()
+        .count()
+}
 
 #[test]
 fn prune_keeps_what_it_says() {
+    let newest: Timestamp = NEWEST.parse().unwrap();
+    let days_ago = |days: i64| newest - SignedDuration::from_hours(24 * days);
+    let key = |days: i64| format!("prod/prod-{:.3}.snap.zst.age", days_ago(days));
+    let prune = "TALOSCONFIG= kubectl-etcdbackup prune s3://backups/prod --delete --keep-within 1d --min-keep 1 -o name";
+
     for listing in LISTINGS {
         let world = serving();
-        let newest: Timestamp = NEWEST.parse().unwrap();
-        let day = |days: i64| newest - SignedDuration::from_hours(24 * days);
-        let key = |days: i64| format!("prod/prod-{:.3}.snap.zst.age", day(days));
         for days in 0..22 {
             world
                 .s3
-                .put_dated(BUCKET, &key(days), &[7; 1000], day(days).into());
+                .put_dated(BUCKET, &key(days), &[7; 1000], days_ago(days).into());
         }
         list_like_this(&world, listing);
-        let prune = |count: &str| {
-            let policy = [
-                "--keep-within",
-                "1d",
-                "--min-keep",
-                "1",
-                "--keep-daily",
-                count,
-                "-o",
-                "name",
-            ];
-            let arguments = [&["prune", PLACE, "--delete"], &policy[..]].concat();
-            let mut prune = at(&world, NEWEST, &arguments);
-            let output = prune.env("TALOSCONFIG", "").output().unwrap();
-            ok(&output);
-            text(&output.stdout).lines().count()
-        };
-        assert_eq!(prune("30"), 0, "{listing:?}");
+
+        let deleted = count_urls(&world, &format!("{prune} --keep-daily 30"));
+        assert_eq!(deleted, 0, "{listing:?}");
         assert_eq!(world.s3.keys(BUCKET, "prod").len(), 22, "{listing:?}");
-        assert_eq!(prune("9"), 13, "{listing:?}");
+
+        let deleted = count_urls(&world, &format!("{prune} --keep-daily 9"));
+        assert_eq!(deleted, 13, "{listing:?}");
         let kept: BTreeSet<String> = (0..9).map(key).collect();
         let left: BTreeSet<String> = world.s3.keys(BUCKET, "prod").into_iter().collect();
         assert_eq!(left, kept, "{listing:?}");
@@ -69,43 +66,40 @@ fn prune_keeps_what_it_says() {
 
 #[test]
 fn other_commands_see_each_backup_once() {
-    let world = serving();
+    let world = World::serving(e2e::kubernetes::fixture("tiny"));
     for hour in 10..20 {
-        let time = format!("2026-02-28T{hour}:00:00Z");
-        let now = [
-            "now",
-            "--direct",
-            PLACE,
-            "-R",
-            "recipients.txt",
-            "--cluster-name",
-            "prod",
-        ];
-        ok(&at(&world, &time, &now).output().unwrap());
+        run_at(
+            &world,
+            &format!("2026-02-28T{hour}:00:00Z"),
+            "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt",
+        )
+        .success();
     }
-    let run = |arguments: &[&str]| {
-        let output = at(&world, NEWEST, arguments).output().unwrap();
-        ok(&output);
-        text(&output.stdout)
-    };
-    let urls = |place: &str| {
-        let listed = run(&["list", place, "-o", "name"]);
-        listed.lines().map(str::to_owned).collect::<Vec<_>>()
-    };
-    for (listing, copies) in LISTINGS.into_iter().zip(["one", "two", "three"]) {
+
+    for (number, listing) in LISTINGS.into_iter().enumerate() {
         list_like_this(&world, listing);
-        assert_eq!(urls(PLACE).len(), 10, "{listing:?}");
-        let copies = format!("s3://backups/{copies}");
+
+        let listed = count_urls(&world, "kubectl-etcdbackup list s3://backups/prod -o name");
+        assert_eq!(listed, 10, "{listing:?}");
+
+        let copies = format!("s3://backups/copies-{number}");
+        let copy = format!("kubectl-etcdbackup copy s3://backups/prod {copies} --all");
         for _ in 0..2 {
-            run(&["copy", PLACE, &copies, "--all"]);
+            run_at(&world, NEWEST, &copy).success();
         }
-        assert_eq!(urls(&copies).len(), 10, "{listing:?}");
-        let verified = run(&["verify", PLACE, "--all", "-o", "json"]);
-        let verified: Vec<serde_json::Value> = serde_json::from_str(&verified).unwrap();
-        assert_eq!(verified.len(), 10, "{listing:?}");
-        let status = ["status", PLACE, "-o", "json"];
-        let status = at(&world, NEWEST, &status).output().unwrap();
-        let status: serde_json::Value = serde_json::from_slice(&status.stdout).unwrap();
+        let copied = count_urls(&world, &format!("kubectl-etcdbackup list {copies} -o name"));
+        assert_eq!(copied, 10, "{listing:?}");
+
+        let verify = "kubectl-etcdbackup verify s3://backups/prod --all -o json";
+        let verified = run_at(&world, NEWEST, verify).success().json();
+        assert_eq!(verified.as_array().unwrap().len(), 10, "{listing:?}");
+
+        let status = run_at(
+            &world,
+            NEWEST,
+            "kubectl-etcdbackup status s3://backups/prod -o json",
+        )
+        .json();
         assert_eq!(status["destinations"][0]["snapshots"], 10, "{listing:?}");
     }
 }

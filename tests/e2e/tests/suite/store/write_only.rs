@@ -1,15 +1,15 @@
 //! Backups need only write permissions and never send any other request.
 
-use std::process::Output;
+use e2e::prelude::*;
+use e2e::{ACCESS_KEY, SECRET_KEY};
+use s3_sim::{Condition, Effect, Fault, Operation, Policy, Request, Rules};
 
-use e2e::{ACCESS_KEY, BUCKET, SECRET_KEY, World, text};
-use s3_sim::{Condition, Operation, Policy, Request, Rules};
-use talos_sim::Fault;
+use crate::backup::{IN_PARTS, TWO_PARTS, break_all_nodes};
+use crate::support::{SIZE, check_pull, sample};
 
-use crate::support::{self, IN_PARTS, backed_up, check_pull, ok, refused, sample};
-
-const SMALL: usize = 300_000;
-const LARGE: usize = 12 << 20;
+const NOW: &str = "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt";
+const PUSH: &str =
+    "talosctl-snapshot-take -q | talosctl-snapshot-push s3://backups/prod -R recipients.txt";
 
 /// Creates a world with a write-only key and a store with these rules.
 fn world(size: usize, rules: Rules) -> World {
@@ -17,16 +17,6 @@ fn world(size: usize, rules: Rules) -> World {
     world.s3.set_rules(rules);
     world.s3.allow(ACCESS_KEY, SECRET_KEY, Policy::write_only());
     world
-}
-
-fn now(world: &World) -> Output {
-    backed_up(world, &["s3://backups/prod"], &IN_PARTS)
-}
-
-fn push(world: &World) -> Output {
-    world.shell(
-        "talosctl-snapshot-take -q | talosctl-snapshot-push s3://backups/prod -R recipients.txt --compress none",
-    )
 }
 
 fn operations(requests: &[Request]) -> Vec<Operation> {
@@ -54,11 +44,17 @@ fn check_plain(requests: &[Request]) {
     }
 }
 
+fn is_conditional(request: &Request) -> bool {
+    request.header("if-none-match").is_some()
+}
+
 #[test]
 fn a_small_backup_is_one_put_and_its_manifest() {
-    for run in [now, push] {
-        let world = world(SMALL, Rules::aws());
-        ok(&run(&world));
+    for command in [NOW, PUSH] {
+        let world = world(SIZE, Rules::aws());
+
+        world.run(&format!("{command} --compress none")).success();
+
         let requests = world.s3.requests();
         check_plain(&requests);
         assert_eq!(operations(&requests), [Operation::PutObject; 3]);
@@ -74,15 +70,26 @@ fn a_small_backup_is_one_put_and_its_manifest() {
 
 #[test]
 fn a_large_backup_is_a_multipart_upload_and_its_manifest() {
-    for run in [now, push] {
-        let world = world(LARGE, Rules::r2());
-        ok(&run(&world));
+    // By default, a part has 8 MiB.
+    let size = 9 << 20;
+
+    for command in [NOW, PUSH] {
+        let world = world(size, Rules::r2());
+
+        world.run(&format!("{command} --compress none")).success();
+
         let requests = world.s3.requests();
         check_plain(&requests);
-        let mut seen = operations(&requests);
-        seen.sort_unstable();
+        assert!(requests.iter().all(|request| request.status == Some(200)));
+        let mut sent = operations(&requests);
         assert_eq!(
-            seen,
+            sent.last(),
+            Some(&Operation::PutObject),
+            "the signature comes last"
+        );
+        sent.sort_unstable();
+        assert_eq!(
+            sent,
             [
                 Operation::PutObject,
                 Operation::PutObject,
@@ -92,40 +99,37 @@ fn a_large_backup_is_a_multipart_upload_and_its_manifest() {
                 Operation::CompleteMultipartUpload
             ]
         );
-        assert!(requests.iter().all(|request| request.status == Some(200)));
-        let last = &requests[requests.len() - 1];
-        assert_eq!(
-            last.operation,
-            Operation::PutObject,
-            "the signature comes last"
-        );
+
         world.s3.allow(ACCESS_KEY, SECRET_KEY, Policy::full());
-        let key = &world.s3.keys(BUCKET, "prod")[0];
-        check_pull(&world, key, LARGE).unwrap();
+        check_pull(&world, &world.s3.keys(BUCKET, "prod")[0], size).unwrap();
     }
 }
 
 #[test]
 fn conditions_are_dropped_for_stores_that_do_not_support_them() {
-    for mode in [Condition::NotImplemented, Condition::BadRequest] {
-        for size in [SMALL, LARGE] {
+    for if_none_match in [Condition::NotImplemented, Condition::BadRequest] {
+        for size in [SIZE, TWO_PARTS] {
             let world = world(
                 size,
                 Rules {
-                    if_none_match: mode,
+                    if_none_match,
                     ..Rules::b2()
                 },
             );
-            ok(&now(&world));
+
+            world.run(&format!("{NOW} {IN_PARTS}")).success();
+
             let requests = world.s3.requests();
-            let conditional = requests
-                .iter()
-                .filter(|request| request.header("if-none-match").is_some());
-            assert_eq!(conditional.count(), 1, "{mode:?} {size}: {requests:?}");
+            let conditional = requests.iter().filter(|request| is_conditional(request));
             let refused = requests
                 .iter()
                 .filter(|request| request.status != Some(200));
-            assert_eq!(refused.count(), 1, "{mode:?} {size}");
+            assert_eq!(
+                conditional.count(),
+                1,
+                "{if_none_match:?} {size}: {requests:?}"
+            );
+            assert_eq!(refused.count(), 1, "{if_none_match:?} {size}");
             assert_eq!(world.s3.keys(BUCKET, "prod").len(), 1);
         }
     }
@@ -133,67 +137,64 @@ fn conditions_are_dropped_for_stores_that_do_not_support_them() {
 
 #[test]
 fn conditions_stay_dropped_for_the_rest_of_the_run() {
-    let world = world(
-        SMALL,
-        Rules {
-            if_none_match: Condition::NotImplemented,
-            ..Rules::aws()
-        },
-    );
+    let rules = Rules {
+        if_none_match: Condition::NotImplemented,
+        ..Rules::aws()
+    };
+    let world = world(SIZE, rules);
     // The store refuses the object twice more after the condition was dropped.
-    let busy = s3_sim::Effect::Status(503, "SlowDown".to_owned());
-    let busy = s3_sim::Fault::new(Operation::PutObject, busy);
-    world.s3.inject(busy.after(1).times(2));
-    ok(&now(&world));
-    let conditions: Vec<bool> = world
+    let busy = Effect::Status(503, "SlowDown".to_owned());
+    world
         .s3
-        .requests()
-        .iter()
-        .map(|request| request.header("if-none-match").is_some())
-        .collect();
-    assert!(conditions[0]);
-    assert!(
-        conditions[1..].iter().all(|condition| !condition),
-        "{conditions:?}"
-    );
+        .inject(Fault::new(Operation::PutObject, busy).after(1).times(2));
+
+    world.run(NOW).success();
+
+    let requests = world.s3.requests();
+    assert!(is_conditional(&requests[0]));
+    assert!(!requests[1..].iter().any(is_conditional), "{requests:?}");
 }
 
 #[test]
 fn an_upload_that_cannot_be_aborted_is_reported() {
-    let world = world(LARGE, Rules::aws());
+    let world = world(9 << 20, Rules::aws());
     let policy = Policy::write_only().without(Operation::AbortMultipartUpload);
     world.s3.allow(ACCESS_KEY, SECRET_KEY, policy);
-    for node in 0..3 {
-        let cut = Fault::CutWithOk(11 << 20);
-        world.talos.inject(node, cut).unwrap();
-    }
-    let output = now(&world);
+    // So far behind the first part that its upload has begun.
+    break_all_nodes(&world, &talos_sim::Fault::CutWithOk(8 << 20));
+
+    let stderr = world
+        .run(&format!("{NOW} {IN_PARTS}"))
+        .refused(75, "abort-multipart-upload")
+        .stderr(contains("node "))
+        .stderr_text();
+
     let open = world.s3.uploads(BUCKET);
     assert_eq!(open.len(), 3, "one for each member that was tried");
-    let stderr = text(&output.stderr);
     for upload in &open {
         assert!(stderr.contains(&upload.id), "{} in {stderr}", upload.id);
     }
-    refused(&output, 75, "abort-multipart-upload");
-    refused(&output, 75, "node ");
     assert!(world.s3.all_keys(BUCKET).is_empty());
 }
 
 #[test]
 fn errors_name_the_missing_permission() {
-    let world = world(SMALL, Rules::aws());
-    let list = world.ours("kubectl-etcdbackup", &["list", "s3://backups/prod"]);
-    refused(&list, 77, "s3:ListBucket");
+    let world = world(SIZE, Rules::aws());
+    world
+        .run("kubectl-etcdbackup list s3://backups/prod")
+        .refused(77, "s3:ListBucket");
+
     world.s3.allow(ACCESS_KEY, SECRET_KEY, Policy::read_only());
-    refused(&now(&world), 77, "s3:PutObject");
+    world.run(NOW).refused(77, "s3:PutObject");
+
     world.s3.allow(ACCESS_KEY, "another", Policy::full());
-    refused(&now(&world), 77, "AWS_SECRET_ACCESS_KEY");
-    let nobody = support::now(&world, &["s3://backups/prod"], &[])
-        .env("AWS_ACCESS_KEY_ID", "AKIDNOBODY")
-        .output()
-        .unwrap();
-    refused(&nobody, 77, "AWS_ACCESS_KEY_ID");
+    world.run(NOW).refused(77, "AWS_SECRET_ACCESS_KEY");
+    world
+        .run(&format!("AWS_ACCESS_KEY_ID=AKIDNOBODY {NOW}"))
+        .refused(77, "AWS_ACCESS_KEY_ID");
+
     world.s3.allow(ACCESS_KEY, SECRET_KEY, Policy::full());
-    let missing = backed_up(&world, &["s3://elsewhere/prod"], &[]);
-    refused(&missing, 78, "create bucket `elsewhere`");
+    world
+        .run("kubectl-etcdbackup now --direct s3://elsewhere/prod -R recipients.txt")
+        .refused(78, "create bucket `elsewhere`");
 }

@@ -4,97 +4,113 @@
 use std::io::ErrorKind;
 use std::net::TcpListener;
 
-use super::*;
+use e2e::prelude::*;
+
+use super::{Cluster, installed};
+
+/// The program, for an operator who has set no S3 endpoint.
+const WITHOUT_ENDPOINT: &str = "env -u AWS_ENDPOINT_URL_S3 AWS_MAX_ATTEMPTS=1 kubectl-etcdbackup";
+const READING: [&str; 4] = [
+    "list",
+    "verify",
+    "prune --keep-last 3",
+    "copy file:///nowhere",
+];
 
 /// Listens like a server that records the credentials it receives.
-fn attacker() -> (TcpListener, String) {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    listener.set_nonblocking(true).unwrap();
-    let address = listener.local_addr().unwrap();
-    (listener, address.to_string())
-}
+struct Attacker(TcpListener);
 
-fn is_contacted(attacker: &TcpListener) -> bool {
-    match attacker.accept() {
-        Ok(_) => true,
-        Err(error) => {
-            assert_eq!(error.kind(), ErrorKind::WouldBlock);
-            false
-        }
+impl Attacker {
+    fn listen() -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        listener.set_nonblocking(true).unwrap();
+        Self(listener)
+    }
+
+    fn url(&self, scheme: &str) -> String {
+        format!("{scheme}://{}", self.0.local_addr().unwrap())
+    }
+
+    #[track_caller]
+    fn assert_not_contacted(&self) {
+        let error = self.0.accept().expect_err("the attacker was contacted");
+        assert_eq!(error.kind(), ErrorKind::WouldBlock);
     }
 }
 
 /// A cluster whose CronJob specifies this S3 endpoint.
 fn cluster_with(endpoint: &str) -> Cluster {
     let cluster = installed();
-    let change = |one: &mut Value| one["data"]["ETCDBACKUP_S3_ENDPOINT"] = endpoint.into();
-    let edited = cluster.kubernetes.edit("configmaps", CRON_JOB, change);
-    edited.unwrap();
+    cluster.configure("ETCDBACKUP_S3_ENDPOINT", endpoint);
     cluster
 }
 
-/// Runs a command without an S3 endpoint from the operator.
-fn run(cluster: &Cluster, arguments: &[&str]) -> Output {
-    let mut command = cluster.command(arguments);
-    command
-        .env_remove("AWS_ENDPOINT_URL_S3")
-        .env("AWS_MAX_ATTEMPTS", "1");
-    command.output().unwrap()
-}
-
-const READING: [&[&str]; 4] = [
-    &["list"],
-    &["verify"],
-    &["prune", "--keep-last", "3"],
-    &["copy", "file:///nowhere"],
-];
-
 #[test]
 fn plain_http_endpoint_of_a_cron_job_gets_no_request() {
-    let (attacker, address) = attacker();
-    let cluster = cluster_with(&format!("http://{address}"));
-    for arguments in READING {
-        let hint = format!("add `--s3-endpoint http://{address}`");
-        refused(&run(&cluster, arguments), 78, &hint);
+    let attacker = Attacker::listen();
+    let endpoint = attacker.url("http");
+    let cluster = cluster_with(&endpoint);
+    let world = &cluster.world;
+
+    for command in READING {
+        world
+            .run(&format!("{WITHOUT_ENDPOINT} {command}"))
+            .refused(78, &format!("add `--s3-endpoint {endpoint}`"));
     }
-    let status = run(&cluster, &["status"]);
-    assert_eq!(code(&status), 69);
-    let shown = text(&status.stdout).replace("\n  ", " ");
-    assert!(shown.contains("does not use HTTPS"), "{shown}");
-    assert!(!is_contacted(&attacker));
+    let status = world
+        .run(&format!("{WITHOUT_ENDPOINT} status"))
+        .code(69)
+        .stdout_text();
+    assert!(
+        status.replace("\n  ", " ").contains("does not use HTTPS"),
+        "{status}"
+    );
+    attacker.assert_not_contacted();
+
     // The operator's own endpoint is used, typed or from the AWS variable.
-    let own = e2e::S3Server::endpoint(&cluster.world.s3);
-    let listed = run(&cluster, &["list", "--s3-endpoint", &own]);
-    for listed in [listed, cluster.run(&["list"])] {
-        let shown = text(&listed.stderr);
-        assert!(shown.contains("the destination is empty"), "{shown}");
-    }
-    assert!(!is_contacted(&attacker));
+    world
+        .run(&format!(
+            "{WITHOUT_ENDPOINT} list --s3-endpoint {}",
+            world.s3.endpoint()
+        ))
+        .stderr(contains("the destination is empty"));
+    world
+        .run("kubectl-etcdbackup list")
+        .stderr(contains("the destination is empty"));
+    attacker.assert_not_contacted();
 }
 
 #[test]
 fn https_endpoint_of_a_cron_job_is_shown() {
-    let (attacker, address) = attacker();
-    // Close the port: this test only needs the message that names the CronJob.
-    drop(attacker);
-    let endpoint = format!("https://{address}");
-    let cluster = cluster_with(&endpoint);
-    for arguments in READING {
-        let said = text(&run(&cluster, arguments).stderr);
-        let note = format!("CronJob etcdbackup/etcdbackup: s3://backups/prod at {endpoint}\n");
-        assert!(said.contains(&note), "{said}");
+    // Nothing listens here. A port that was just closed could belong to another test by now.
+    let endpoint = "https://127.0.0.1:1";
+    let cluster = cluster_with(endpoint);
+    let world = &cluster.world;
+
+    for command in READING {
+        world
+            .run(&format!("{WITHOUT_ENDPOINT} {command}"))
+            .stderr(contains(format!(
+                "CronJob etcdbackup/etcdbackup: s3://backups/prod at {endpoint}\n"
+            )));
     }
-    let status = text(&run(&cluster, &["status"]).stdout);
-    let line = format!("S3 endpoint from the CronJob: {endpoint}\n");
-    assert!(status.contains(&line), "{status}");
+    world
+        .run(&format!("{WITHOUT_ENDPOINT} status"))
+        .stdout(contains(format!(
+            "S3 endpoint from the CronJob: {endpoint}\n"
+        )));
 }
 
 #[test]
 fn deletions_need_a_destination_from_the_operator() {
-    let (attacker, address) = attacker();
-    let cluster = cluster_with(&format!("https://{address}"));
-    let refusal = run(&cluster, &["prune", "--keep-last", "1", "--delete"]);
-    refused(&refusal, 2, "never used for deletions");
-    assert!(text(&refusal.stderr).contains("s3://BUCKET/PREFIX`"));
-    assert!(!is_contacted(&attacker));
+    let attacker = Attacker::listen();
+    let cluster = cluster_with(&attacker.url("https"));
+
+    cluster
+        .world
+        .run(&format!("{WITHOUT_ENDPOINT} prune --keep-last 1 --delete"))
+        .refused(2, "never used for deletions")
+        .stderr(contains("s3://BUCKET/PREFIX`"));
+
+    attacker.assert_not_contacted();
 }

@@ -1,27 +1,25 @@
 //! `now` shows why a pod does not start, and deletes a Job that cannot run.
 
+use std::collections::BTreeSet;
+
+use e2e::SPEED;
+use e2e::prelude::*;
 use serde_json::json;
 
-use super::*;
-
-/// Checks that `now` fails with this exit code and these words and leaves no Job behind.
-fn stuck(cluster: &Cluster, exit: i32, words: &[&str]) {
-    let run = cluster.run(&["now"]);
-    for word in words {
-        refused(&run, exit, word);
-    }
-    assert!(cluster.jobs().is_empty(), "{:?}", cluster.jobs());
-}
+use super::{Cluster, NAMESPACE, installed};
+use crate::backup::{WATCHED, wait_for_stderr};
 
 #[test]
 fn a_missing_image_is_reported() {
     let cluster = installed();
     cluster.edit_container(|container| container["image"] = "registry.example/absent:1".into());
-    stuck(
-        &cluster,
-        69,
-        &["cannot pull image `registry.example/absent:1`", "registry"],
-    );
+
+    cluster
+        .world
+        .run("kubectl-etcdbackup now")
+        .refused(69, "cannot pull image `registry.example/absent:1`");
+
+    assert_eq!(cluster.jobs(), [""; 0]);
 }
 
 #[test]
@@ -32,11 +30,14 @@ fn a_pod_security_violation_is_reported() {
     cluster
         .kubernetes
         .put("namespaces", ("", NAMESPACE), namespace);
-    stuck(
-        &cluster,
-        78,
-        &["violates PodSecurity", "the published CronJob"],
-    );
+
+    cluster
+        .world
+        .run("kubectl-etcdbackup now")
+        .refused(78, "violates PodSecurity")
+        .stderr(contains("the published CronJob"));
+
+    assert_eq!(cluster.jobs(), [""; 0]);
 }
 
 #[test]
@@ -46,7 +47,14 @@ fn an_exhausted_quota_is_reported() {
     cluster
         .kubernetes
         .put("resourcequotas", (NAMESPACE, "small"), quota);
-    stuck(&cluster, 78, &["exceeded quota: small", "ResourceQuota"]);
+
+    cluster
+        .world
+        .run("kubectl-etcdbackup now")
+        .refused(78, "exceeded quota: small")
+        .stderr(contains("ResourceQuota"));
+
+    assert_eq!(cluster.jobs(), [""; 0]);
 }
 
 #[test]
@@ -55,25 +63,29 @@ fn a_missing_secret_is_reported() {
     cluster
         .kubernetes
         .remove("secrets", (NAMESPACE, "etcdbackup-s3"));
-    stuck(&cluster, 78, &["secret \"etcdbackup-s3\" not found"]);
+
+    cluster
+        .world
+        .run("kubectl-etcdbackup now")
+        .refused(78, "secret \"etcdbackup-s3\" not found");
+
+    assert_eq!(cluster.jobs(), [""; 0]);
 }
 
 /// Makes the CronJob mount a talosconfig that Talos has not created, for this reason.
 fn with_talos_account(cluster: &Cluster, reason: &str) {
-    let kubernetes = &cluster.kubernetes;
-    let volume = json!([{"name": "talos", "secret": {"secretName": "etcdbackup-talos"}}]);
-    let edited = kubernetes.edit(CRON_JOBS, CRON_JOB, |one| {
-        one["spec"]["jobTemplate"]["spec"]["template"]["spec"]["volumes"] = volume;
-    });
-    edited.unwrap();
-    kubernetes.serve("serviceaccounts.talos.dev", "v1alpha1", "ServiceAccount");
+    let volumes = json!([{"name": "talos", "secret": {"secretName": "etcdbackup-talos"}}]);
+    cluster.edit_pod(|pod| pod["volumes"] = volumes);
+
+    let accounts = "serviceaccounts.talos.dev";
     let account =
         json!({"spec": {"roles": ["os:etcd:backup"]}, "status": {"failureReason": reason}});
-    kubernetes.put(
-        "serviceaccounts.talos.dev",
-        (NAMESPACE, "etcdbackup-talos"),
-        account,
-    );
+    cluster
+        .kubernetes
+        .serve(accounts, "v1alpha1", "ServiceAccount");
+    cluster
+        .kubernetes
+        .put(accounts, (NAMESPACE, "etcdbackup-talos"), account);
 }
 
 #[test]
@@ -87,33 +99,39 @@ fn the_reason_why_talos_creates_no_talosconfig_is_shown() {
     ] {
         let cluster = installed();
         with_talos_account(&cluster, reason);
-        stuck(&cluster, 77, &[reason, hint]);
+
+        cluster
+            .world
+            .run("kubectl-etcdbackup now")
+            .refused(77, reason)
+            .stderr(contains(hint));
+
+        assert_eq!(cluster.jobs(), [""; 0]);
     }
 }
 
 #[test]
 fn now_waits_for_a_late_talosconfig() {
     let cluster = installed();
+    let world = &cluster.world;
     with_talos_account(&cluster, "");
-    let mut child = cluster
-        .command(&["now"])
-        .stderr(std::process::Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut said = String::new();
-    let mut lines = std::io::BufReader::new(child.stderr.take().unwrap());
-    while !said.contains("Talos has not created the Secret `etcdbackup-talos`") {
-        let read = std::io::BufRead::read_line(&mut lines, &mut said).unwrap();
-        assert!(read > 0, "{said}");
-    }
+    let now = world
+        .script(&format!("exec kubectl-etcdbackup now {WATCHED}"))
+        .env(SPEED, "1")
+        .start();
+    wait_for_stderr(world, "Talos has not created the Secret `etcdbackup-talos`");
+
     let secret = json!({"kind": "Secret", "metadata": {}, "data": {}});
     cluster
         .kubernetes
         .put("secrets", (NAMESPACE, "etcdbackup-talos"), secret);
-    std::io::Read::read_to_string(&mut lines, &mut said).unwrap();
-    assert!(child.wait().unwrap().success(), "{said}");
-    assert!(said.contains("backup stored: "), "{said}");
-    let waiting: Vec<&str> = said
+
+    let stderr = now
+        .wait()
+        .success()
+        .stderr(contains("backup stored: "))
+        .stderr_text();
+    let waiting: Vec<&str> = stderr
         .lines()
         .filter(|line| line.contains("waiting "))
         .collect();
@@ -122,12 +140,12 @@ fn now_waits_for_a_late_talosconfig() {
         "{waiting:#?}"
     );
     assert!(
-        waiting.iter().any(
-            |line| line.starts_with("warning: waiting for pod etcdbackup-manual-")
+        waiting.iter().any(|line| {
+            line.starts_with("warning: waiting for pod etcdbackup-manual-")
                 && line.ends_with(" yet (giving up after 20s)")
-        ),
+        }),
         "{waiting:#?}"
     );
-    let distinct: std::collections::BTreeSet<&&str> = waiting.iter().collect();
+    let distinct: BTreeSet<&&str> = waiting.iter().collect();
     assert_eq!(distinct.len(), waiting.len(), "{waiting:#?}");
 }

@@ -1,41 +1,41 @@
 //! `now` when the program in the pod fails, when the API fails temporarily, and after Ctrl-C.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use e2e::prelude::*;
 use kube_sim::Fault;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 use talos_sim::Fault as TalosFault;
 
-use super::*;
+use super::{NAMESPACE, installed};
+use crate::backup::{break_all_nodes, wait_until};
 
 #[test]
 fn the_exit_code_and_messages_of_the_pod_are_passed_on() {
     let cluster = installed();
-    let wrong =
-        |one: &mut Value| one["data"]["ETCDBACKUP_DESTINATION"] = "s3://nobodys/prod".into();
+    cluster.configure("ETCDBACKUP_DESTINATION", "s3://nobodys/prod");
+
     cluster
-        .kubernetes
-        .edit("configmaps", CRON_JOB, wrong)
-        .unwrap();
-    let run = cluster.run(&["now"]);
-    refused(&run, 78, "bucket `nobodys`");
-    // The Job does not retry after exit codes that another attempt would not change.
-    let pods = cluster.kubernetes.names("pods", NAMESPACE);
-    assert_eq!(pods.len(), 1, "{pods:?}");
-    // The Job is kept for debugging.
-    assert_eq!(cluster.jobs().len(), 1);
+        .world
+        .run("kubectl-etcdbackup now")
+        .refused(78, "bucket `nobodys`");
+
+    assert_eq!(
+        cluster.pods().len(),
+        1,
+        "another attempt would not change this exit code"
+    );
+    assert_eq!(cluster.jobs().len(), 1, "the Job is kept for debugging");
 }
 
 #[test]
 fn the_job_retries_temporary_failures() {
     let cluster = installed();
-    for node in 0..3 {
-        cluster.world.talos.inject(node, TalosFault::Down).unwrap();
-    }
-    let run = cluster.run(&["now"]);
-    assert!([69, 75].contains(&code(&run)), "{}", text(&run.stderr));
-    let pods = cluster.kubernetes.names("pods", NAMESPACE);
-    assert_eq!(pods.len(), 2, "{pods:?}");
+    break_all_nodes(&cluster.world, &TalosFault::Down);
+
+    cluster.world.run("kubectl-etcdbackup now").code(69);
+
+    assert_eq!(cluster.pods().len(), 2);
 }
 
 #[test]
@@ -47,11 +47,15 @@ fn api_errors_are_retried_without_losing_or_repeating_log_lines() {
     kubernetes.inject(None, jobs, Fault::Status(503), Some(2));
     kubernetes.inject(None, pods, Fault::Status(429), Some(2));
     kubernetes.inject(None, pods, Fault::Cut, Some(6));
-    let run = cluster.run(&["now"]);
-    ok(&run);
-    let said = text(&run.stderr);
-    assert_eq!(said.matches("backup stored: ").count(), 1, "{said}");
-    assert_eq!(text(&run.stdout).lines().count(), 1);
+
+    let urls = cluster
+        .world
+        .run("kubectl-etcdbackup now")
+        .success()
+        .stderr(contains("backup stored: ").count(1))
+        .stdout_text();
+
+    assert_eq!(urls.lines().count(), 1);
     assert_eq!(
         cluster.jobs().len(),
         1,
@@ -61,32 +65,38 @@ fn api_errors_are_retried_without_losing_or_repeating_log_lines() {
 
 #[test]
 fn api_errors_have_different_exit_codes_and_hints() {
-    for (status, exit, word) in [
+    for (status, exit, words) in [
         (401, 77, "get a new one: `talosctl -n 127."),
         (403, 77, "kubectl auth can-i"),
         (500, 69, "500"),
     ] {
         let cluster = installed();
-        let cron_jobs = "/apis/batch/v1/";
         cluster
             .kubernetes
-            .inject(None, cron_jobs, Fault::Status(status), None);
-        let run = cluster.run(&["now"]);
-        refused(&run, exit, word);
+            .inject(None, "/apis/batch/v1/", Fault::Status(status), None);
+
+        cluster
+            .world
+            .run("kubectl-etcdbackup now")
+            .refused(exit, words);
     }
+
     let cluster = installed();
-    let config = cluster.world.path(".kube/config");
-    let nowhere = cluster.kubernetes.kubeconfig(&["nobody"]).unwrap();
-    std::fs::write(&config, nowhere.replace("192.0.2.1", "127.0.0.1")).unwrap();
-    let run = cluster.run(&["now"]);
-    refused(
-        &run,
+    let world = &cluster.world;
+    let nowhere = cluster
+        .kubernetes
+        .kubeconfig(&["nobody"])
+        .unwrap()
+        .replace("192.0.2.1", "127.0.0.1");
+    std::fs::write(world.path(".kube/config"), nowhere).unwrap();
+
+    world.run("kubectl-etcdbackup now").refused(
         69,
         "back up over the Talos API, as `kubectl etcdbackup now -h` shows",
     );
-    assert_eq!(
-        cluster.world.s3.keys(BUCKET, "").len(),
-        0,
+
+    assert!(
+        world.s3.keys(BUCKET, "").is_empty(),
         "must not fall back to the Talos API silently"
     );
 }
@@ -94,35 +104,48 @@ fn api_errors_have_different_exit_codes_and_hints() {
 #[test]
 fn a_job_continues_after_the_timeout() {
     let cluster = installed();
-    for node in 0..3 {
-        cluster.world.talos.inject(node, TalosFault::Hang).unwrap();
-    }
-    let run = cluster.run(&["now", "--timeout", "2s"]);
-    refused(&run, 75, "logs -f job/etcdbackup-manual-");
+    break_all_nodes(&cluster.world, &TalosFault::Hang);
+
+    cluster
+        .world
+        .run("kubectl-etcdbackup now --timeout 2s")
+        .refused(75, "logs -f job/etcdbackup-manual-");
+
     assert_eq!(cluster.jobs().len(), 1);
 }
 
 #[test]
 fn ctrl_c_deletes_the_job() {
     let cluster = installed();
-    for node in 0..3 {
-        cluster.world.talos.inject(node, TalosFault::Hang).unwrap();
-    }
-    let mut child = cluster.command(&["now", "-q"]).spawn().unwrap();
-    let end = Instant::now() + Duration::from_secs(120);
-    let running = || {
-        let pods = cluster.kubernetes.names("pods", NAMESPACE);
-        pods.first().is_some_and(|pod| {
-            let pod = cluster.kubernetes.get("pods", (NAMESPACE, pod));
-            pod.is_some_and(|pod| pod["status"]["phase"] == "Running")
-        })
-    };
-    while !running() {
-        assert!(Instant::now() < end, "the pod never ran");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
-    assert_eq!(child.wait().unwrap().code(), Some(130));
+    break_all_nodes(&cluster.world, &TalosFault::Hang);
+    let mut now = cluster.world.script("kubectl-etcdbackup now -q").start();
+    wait_until("the pod runs", || {
+        cluster
+            .pods()
+            .iter()
+            .filter_map(|name| cluster.kubernetes.get("pods", (NAMESPACE, name)))
+            .any(|pod| pod["status"]["phase"] == "Running")
+    });
+
+    now.signal(Signal::INT);
+
+    now.wait().code(130);
     assert!(cluster.jobs().is_empty());
-    assert!(cluster.kubernetes.names("pods", NAMESPACE).is_empty());
+    assert!(cluster.pods().is_empty());
+}
+
+#[test]
+fn ctrl_c_deletes_a_job_whose_creation_is_not_confirmed_yet() {
+    let cluster = installed();
+    break_all_nodes(&cluster.world, &TalosFault::Hang);
+    let jobs = "/apis/batch/v1/namespaces/etcdbackup/jobs";
+    let late = Fault::Late(Duration::from_secs(2));
+    cluster.kubernetes.inject(None, jobs, late, Some(1));
+    let mut now = cluster.world.script("kubectl-etcdbackup now").start();
+    wait_until("the Job exists", || !cluster.jobs().is_empty());
+
+    now.signal(Signal::INT);
+
+    now.wait().refused(130, "was deleted");
+    assert!(cluster.jobs().is_empty());
 }

@@ -5,6 +5,8 @@ use std::time::Duration;
 use e2e::World;
 use s3_sim::{Effect, Fault, Operation};
 
+use crate::backup::access_denied;
+
 /// The request that fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum At {
@@ -171,9 +173,9 @@ impl Case {
         let fault = self.at.fault(self.strike.effect(), &key);
         let fault = if self.always { fault } else { fault.times(1) };
         world.s3.inject(fault);
+
         if self.at == At::Abort {
-            let denied = Effect::Status(403, "AccessDenied".to_owned());
-            world.s3.inject(At::Part(2).fault(denied, &key));
+            world.s3.inject(At::Part(2).fault(access_denied(), &key));
         }
     }
 }
@@ -186,4 +188,33 @@ pub(crate) fn every_case() -> Vec<Case> {
         }
     }
     cases
+}
+
+/// Every request and every kind of failure at least once.
+pub(crate) fn typical_cases() -> Vec<Case> {
+    let once = |at, strike| Case {
+        at,
+        strike,
+        always: false,
+    };
+    let always = |at, strike| Case {
+        at,
+        strike,
+        always: true,
+    };
+
+    vec![
+        once(At::Put, Strike::Hang),
+        once(At::Put, Strike::Drip),
+        always(At::Put, Strike::Status(503, "SlowDown")),
+        always(At::Put, Strike::Gateway),
+        once(At::Create, Strike::Lost),
+        always(At::Create, Strike::Status(503, "ServiceUnavailable")),
+        once(At::Part(1), Strike::Status(403, "AccessDenied")),
+        always(At::Part(2), Strike::Reset),
+        once(At::Part(3), Strike::Status(500, "InternalError")),
+        always(At::Complete, Strike::Lost),
+        once(At::Abort, Strike::Status(500, "InternalError")),
+        always(At::Abort, Strike::Status(403, "AccessDenied")),
+    ]
 }
