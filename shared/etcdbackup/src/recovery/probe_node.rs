@@ -242,6 +242,7 @@ async fn clock(node: &Node<'_>) -> Result<NodeClock, Unknown> {
     Ok(NodeClock {
         now: now.into(),
         uptime_seconds,
+        read_at: Timestamp::now(),
     })
 }
 

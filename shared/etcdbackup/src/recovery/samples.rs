@@ -124,6 +124,7 @@ fn fill(node: &mut NodeSurvey, index: usize, is: Is, all: usize) {
     node.clock = Observed::Is(NodeClock {
         now: Observed::Is(at(NOW)),
         uptime_seconds: 15 * 60,
+        read_at: at(NOW),
     });
     node.identity = Observed::Is(format!("machine-{index}"));
     node.boot_id = Observed::Is(format!("boot-{index}"));

@@ -152,6 +152,9 @@ pub struct NodeClock {
     pub now: Observed<Timestamp>,
     /// Seconds since the node booted.
     pub uptime_seconds: u64,
+    /// Time on this machine when the node answered. That can be minutes after the survey began.
+    #[serde(skip)]
+    pub read_at: Timestamp,
 }
 
 /// Disks and etcd files of a node.

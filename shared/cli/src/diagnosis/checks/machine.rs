@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Timestamp;
-
 use super::obstacle::reach_time_server;
 use crate::diagnosis::evidence::Evidence;
 use crate::diagnosis::finding::{Finding, about};
@@ -61,7 +59,7 @@ pub(super) fn time(evidence: &Evidence<'_>) -> Vec<Finding> {
     evidence.each(|node| {
         about(&node.time_synced, |is_synced| {
             if *is_synced {
-                return check_skew(node, evidence.survey.taken);
+                return check_skew(node);
             }
             Finding::fail("the clock is not in sync, so etcd cannot start or be bootstrapped")
                 .hint(reach_time_server(node))
@@ -69,9 +67,12 @@ pub(super) fn time(evidence: &Evidence<'_>) -> Vec<Finding> {
     })
 }
 
-fn check_skew(node: &NodeSurvey, ours: Timestamp) -> Finding {
-    let clock = node.clock.get().and_then(|clock| clock.now.get());
-    let seconds = clock.map(|now| now.as_second() - ours.as_second());
+fn check_skew(node: &NodeSurvey) -> Finding {
+    let seconds = node
+        .clock
+        .get()
+        .and_then(|clock| Some(clock.now.get()?.as_second() - clock.read_at.as_second()));
+
     match seconds {
         Some(seconds) if seconds.abs() > SKEW => {
             let direction = if seconds > 0 { "ahead of" } else { "behind" };

@@ -120,6 +120,18 @@ fn a_waiting_node_shows_how_much_time_is_left() {
 }
 
 #[test]
+fn a_slow_survey_does_not_look_like_a_wrong_clock() {
+    let mut survey = complete(&[Is::Voting]);
+    survey.taken = at(NOW - 90);
+    assert_eq!(not_ok(&found(UNRECOVERABLE, &survey)), [""; 0]);
+
+    if let Observed::Is(clock) = &mut survey.nodes[0].clock {
+        clock.now = Observed::Is(at(NOW + 90));
+    }
+    assert_eq!(not_ok(&found(UNRECOVERABLE, &survey)), ["time warn"]);
+}
+
+#[test]
 fn little_time_left_is_a_warning() {
     let mut survey = complete(&[Is::Waiting]);
     if let Observed::Is(clock) = &mut survey.nodes[0].clock {

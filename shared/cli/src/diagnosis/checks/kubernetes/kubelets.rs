@@ -48,8 +48,9 @@ fn judge(evidence: &Evidence<'_>, kubernetes: &KubernetesSurvey, revision: i64) 
         return findings;
     }
     let since = started(evidence.survey);
+    // Times are whole seconds, so an equal one does not prove a restart.
     let is_outdated = |kubelet: &&Kubelet| match (kubelet.since.get(), since) {
-        (Some(Some(kubelet)), Some(etcd)) => *kubelet < etcd,
+        (Some(Some(kubelet)), Some(etcd)) => *kubelet <= etcd,
         _ => true,
     };
     let old: Vec<&Kubelet> = kubernetes.kubelets.iter().filter(is_outdated).collect();
@@ -123,7 +124,7 @@ fn controllers(kubernetes: &KubernetesSurvey, since: Option<Timestamp>) -> Optio
     let old = pods
         .items
         .iter()
-        .filter(|pod| pod.namespace == "kube-system" && pod.since.is_some_and(|at| at < since))
+        .filter(|pod| pod.namespace == "kube-system" && pod.since.is_some_and(|at| at <= since))
         .count();
     (old > 0).then(|| {
         Finding::warn(format!(

@@ -334,6 +334,19 @@ fn after_a_restore_all_older_kubelets_are_found() {
 }
 
 #[test]
+fn a_kubelet_that_started_in_the_same_second_as_etcd_may_be_older() {
+    let problems = texts(|_, kubernetes| {
+        kubernetes.revision = Observed::Is(5000);
+        for kubelet in &mut kubernetes.kubelets {
+            kubelet.since = Observed::Is(Some(at(NOW - 11 * 60)));
+        }
+    });
+
+    assert_eq!(problems.len(), 1, "{problems:?}");
+    assert!(problems[0].contains("3 kubelets may still"), "{problems:?}");
+}
+
+#[test]
 fn after_a_restore_at_a_raised_revision_nothing_needs_a_restart() {
     let raised = 1_797_492_501_172_671;
     let old = ActivePod {
