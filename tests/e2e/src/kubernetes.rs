@@ -17,8 +17,8 @@ use crate::{S3Server, World, repository, secrets};
 /// Snapshot `before` or `after` from the fixtures: a cluster of three control plane nodes and two
 /// workers.
 pub fn fixture(name: &str) -> Vec<u8> {
-    let packed = repository().join(format!("tests/fixtures/{name}.snap.zst"));
-    let packed = std::fs::read(packed).expect("a fixture");
+    let path = repository().join(format!("tests/fixtures/{name}.snap.zst"));
+    let packed = std::fs::read(path).expect("a fixture");
     zstd::decode_all(&packed[..]).expect("a whole fixture")
 }
 
@@ -32,6 +32,7 @@ pub fn run_external_dns(world: &World<impl S3Server>, name: &str) {
     let snapshot = fixture("after");
     let database = Database::open(&*snapshot).expect("a snapshot");
     let objects = SnapshotObjects::find(&database).expect("its objects");
+
     let mut stored = Vec::new();
     let read = objects.for_each_live(|entry| {
         if entry.etcd_key != b"/registry/deployments/monitoring/prometheus" {
@@ -48,6 +49,7 @@ pub fn run_external_dns(world: &World<impl S3Server>, name: &str) {
         ControlFlow::Break(())
     });
     read.expect("an intact snapshot");
+
     let key = format!("/registry/deployments/monitoring/{name}");
     etcdctl(world, &["put", &key], &stored);
 }
@@ -55,10 +57,14 @@ pub fn run_external_dns(world: &World<impl S3Server>, name: &str) {
 /// Serves the objects of a snapshot on every control plane node. Talos then returns an admin
 /// kubeconfig for this API.
 pub fn serve(talos: &Simulator, snapshot: &[u8]) -> KubeSim {
-    let nodes = talos.nodes().into_iter();
-    let control_planes = nodes.filter(|node| node.kind != Kind::Worker);
-    let addresses: Vec<Ipv4Addr> = control_planes.map(|node| node.address).collect();
+    let addresses: Vec<Ipv4Addr> = talos
+        .nodes()
+        .into_iter()
+        .filter(|node| node.kind != Kind::Worker)
+        .map(|node| node.address)
+        .collect();
     let kubernetes = KubeSim::start(snapshot, &addresses).expect("a Kubernetes API");
+
     let admin = kubernetes.kubeconfig(&[ADMIN_GROUP]).expect("a kubeconfig");
     plant(&admin);
     talos.set_kubeconfig(&admin).expect("a given kubeconfig");
@@ -67,10 +73,10 @@ pub fn serve(talos: &Simulator, snapshot: &[u8]) -> KubeSim {
 
 /// Registers the private keys of a kubeconfig as secrets that no program may print.
 pub fn plant(kubeconfig: &str) {
-    let keys = kubeconfig
+    kubeconfig
         .lines()
-        .filter_map(|line| line.trim().strip_prefix("client-key-data: "));
-    keys.for_each(secrets::plant);
+        .filter_map(|line| line.trim().strip_prefix("client-key-data: "))
+        .for_each(secrets::plant);
 }
 
 /// Makes the cluster healthy. The fixtures were taken a moment before the last workloads were

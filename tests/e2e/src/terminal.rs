@@ -3,21 +3,20 @@
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
-use std::process::{Child, ExitStatus, Stdio};
+use std::process::{Child, ExitStatus, Output, Stdio};
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use assert_cmd::assert::Assert;
 use rustix::fs::{Mode, OFlags};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{LocalModes, Winsize, tcgetattr, tcsetwinsize};
-
 use talos_sim::Using;
 
-use crate::{World, secrets};
+use crate::run::PATIENCE;
+use crate::{Run, World, secrets};
 
-/// A program that runs longer than this hangs. All timeouts of the programs are far shorter.
-const PATIENCE: Duration = Duration::from_secs(300);
 /// Interval for polling the terminal's attributes.
 const LOOK: Duration = Duration::from_millis(5);
 /// Rows and columns, large enough that nothing wraps or scrolls.
@@ -52,6 +51,17 @@ struct Shown {
     ended: bool,
 }
 
+impl World {
+    /// Types one command at a terminal, with the placeholders of [`World::script`].
+    ///
+    /// # Panics
+    /// When the terminal cannot be opened.
+    pub fn terminal(&self, line: &str) -> Terminal {
+        let command = self.script(&format!("exec setsid --ctty env {line}"));
+        Terminal::attach(command, Seat::default())
+    }
+}
+
 impl Terminal {
     /// Starts one of our programs with a controlling terminal.
     ///
@@ -66,6 +76,15 @@ impl Terminal {
     /// # Panics
     /// Like [`Self::start`].
     pub fn at(world: &World, program: &str, arguments: &[&str], seat: Seat<'_>) -> Self {
+        let mut command = world.command("setsid");
+        command
+            .arg("--ctty")
+            .arg(crate::programs().join(program))
+            .args(arguments);
+        Self::attach(command, seat)
+    }
+
+    fn attach(mut command: Run, seat: Seat<'_>) -> Self {
         let screen = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC)
             .expect("a pseudo-terminal");
         grantpt(&screen).expect("a granted terminal");
@@ -78,18 +97,16 @@ impl Terminal {
         if let Some(columns) = seat.columns {
             tell_size(&screen, columns);
         }
+
         let end = |line: &OwnedFd| Stdio::from(line.try_clone().expect("another end"));
-        let mut command = world.command("setsid");
         command
-            .arg("--ctty")
-            .arg(crate::programs().join(program))
-            .args(arguments)
             .env("TERM", "xterm")
             .envs(seat.variables.iter().copied())
             .stdin(end(&line))
             .stdout(end(&line))
             .stderr(end(&line));
         let child = command.spawn().expect("setsid");
+
         let screen = File::from(screen);
         let shown = Arc::default();
         let reader = read(screen.try_clone().expect("the screen"), Arc::clone(&shown));
@@ -214,20 +231,18 @@ impl Terminal {
     /// The lines on the screen, without text that was overwritten.
     pub fn transcript(&self) -> String {
         let seen = self.shown.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let contents = emulated(&seen.bytes, self.size).screen().contents();
-        let lines = contents
-            .lines()
-            .map(|line| line.trim_end().to_owned() + "\n");
-        lines.collect()
+        lines(emulated(&seen.bytes, self.size).screen())
     }
 
     /// The rows of the screen, wrapped at the terminal's width.
     pub fn rows(&self) -> String {
         let seen = self.shown.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let parser = emulated(&seen.bytes, self.size);
-        let rows = parser.screen().rows(0, self.size.1);
-        let rows = rows.map(|row| row.trim_end().to_owned() + "\n");
-        rows.collect::<String>().trim_end().to_owned() + "\n"
+        let rows: String = emulated(&seen.bytes, self.size)
+            .screen()
+            .rows(0, self.size.1)
+            .map(|row| row.trim_end().to_owned() + "\n")
+            .collect();
+        rows.trim_end().to_owned() + "\n"
     }
 
     /// All bytes written to the terminal, including escape sequences.
@@ -267,11 +282,26 @@ impl Terminal {
     pub fn end(mut self) -> (ExitStatus, String) {
         let status = self.wait();
         let seen = self.shown.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let parser = emulated(&seen.bytes, self.size);
+
         secrets::assert_none("the terminal", &seen.bytes);
-        assert!(!emulated(&seen.bytes, self.size).screen().hide_cursor());
+        assert!(!parser.screen().hide_cursor());
         assert_eq!(modes(&self.screen), self.found);
-        drop(seen);
-        (status, self.transcript())
+        (status, lines(parser.screen()))
+    }
+
+    /// Like [`Self::end`], with the transcript as stdout.
+    ///
+    /// # Panics
+    /// Like [`Self::end`].
+    #[must_use]
+    pub fn assert(self) -> Assert {
+        let (status, transcript) = self.end();
+        Assert::new(Output {
+            status,
+            stdout: transcript.into_bytes(),
+            stderr: Vec::new(),
+        })
     }
 }
 
@@ -302,6 +332,14 @@ fn emulated(bytes: &[u8], (rows, columns): (u16, u16)) -> vt100::Parser {
     let mut parser = vt100::Parser::new(rows, columns, 0);
     parser.process(bytes);
     parser
+}
+
+fn lines(screen: &vt100::Screen) -> String {
+    screen
+        .contents()
+        .lines()
+        .map(|line| line.trim_end().to_owned() + "\n")
+        .collect()
 }
 
 /// Collects the output until the program closes its end of the terminal.

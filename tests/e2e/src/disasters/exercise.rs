@@ -7,7 +7,8 @@ use talos_sim::{APID_PORT, Simulator};
 
 use super::Disaster;
 use super::strikes::{back_up, write_talosconfig};
-use crate::{World, programs, text, tool};
+use crate::etcd_keys::await_quorum;
+use crate::{Outcome as _, World, tool};
 
 /// A machine config without encryption keys, because the objects in etcd are not encrypted.
 const CONFIG: &str =
@@ -35,11 +36,18 @@ impl Disaster {
             .machine_config(CONFIG);
         let talos = (self.build)(builder).start().expect("a cluster");
         let world = World::around(talos);
+
         write_talosconfig(&world, |_| {}).expect("a talosconfig");
         (self.fill)(&world).expect("objects");
         back_up(&world);
         let keys = world.talos.hash_live_keys(0).expect("a hash of all keys");
+
         (self.strike)(&world).expect(self.name);
+        if self.verdict == "degraded" {
+            // The disaster may have hit the leader.
+            await_quorum(&world, 0);
+        }
+
         Exercise { world, keys }
     }
 }
@@ -51,20 +59,19 @@ impl Exercise {
     /// When the check cannot be run.
     pub fn problem(&self) -> Option<String> {
         let talos = &self.world.talos;
-        let mut check = self
-            .world
-            .command(programs().join("talosctl-recover-check"));
+        let mut check = self.world.command("talosctl-recover-check");
         for node in talos.nodes() {
             if TcpStream::connect((node.address, APID_PORT)).is_err() {
                 check.args(["--lost", &node.address.to_string()]);
             }
         }
-        let checked = check.output().expect("talosctl-recover-check");
-        if !checked.status.success() {
-            return Some(text(&checked.stdout) + &text(&checked.stderr));
+
+        let checked = check.assert();
+        if checked.exit_code() != 0 {
+            return Some(checked.all_text());
         }
-        let mut nodes = 0..talos.nodes().len();
-        let keys = nodes.find_map(|node| talos.hash_live_keys(node).ok());
+
+        let keys = (0..talos.nodes().len()).find_map(|node| talos.hash_live_keys(node).ok());
         let differs = "etcd works, but keys were lost, changed or added since the disaster";
         (keys != Some(self.keys)).then(|| differs.to_owned())
     }

@@ -4,7 +4,7 @@
 mod exercise;
 mod strikes;
 
-use talos_sim::{Builder, Error, Fill, HeldUp, Replacement, Simulator};
+use talos_sim::{Builder, Error, HeldUp, Replacement, Simulator};
 
 pub use exercise::Exercise;
 use strikes::{
@@ -13,6 +13,7 @@ use strikes::{
 };
 
 use crate::World;
+use crate::etcd_keys::{await_no_leader, await_quorum};
 
 /// Small enough that etcd is full after a second.
 const QUOTA: u64 = 16 << 20;
@@ -143,8 +144,7 @@ pub const ALL: &[Disaster] = &[
         build: |builder| builder.init_node(0),
         strike: |world| {
             world.talos.stop_node(0)?;
-            // This waits until the others have a leader.
-            world.talos.fill(Fill::Objects(0))?;
+            await_quorum(world, 1);
             world.talos.replace_node(0, Replacement::SameSecrets)?;
             world.talos.await_healthy(0)
         },
@@ -184,7 +184,11 @@ pub const ALL: &[Disaster] = &[
         name: "two-of-three-reset",
         cause: "somebody had reset cp-2 and cp-3",
         verdict: "salvageable",
-        strike: |world| wipe(world, 1..3),
+        strike: |world| {
+            wipe(world, 1..3)?;
+            await_no_leader(world, 0);
+            Ok(())
+        },
         ..NONE
     },
     Disaster {

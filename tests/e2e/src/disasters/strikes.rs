@@ -4,21 +4,28 @@ use std::net::TcpStream;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use predicates::str::contains;
 use talos_sim::{APID_PORT, Error, HeldUp, Simulator, Talosconfig};
 
+use super::QUOTA;
 use super::exercise::POLL;
-use crate::etcd_keys::etcdctl;
-use crate::{BUCKET, World, text, tool};
+use crate::etcd_keys::{await_no_leader, await_quorum, etcdctl, try_etcdctl};
+use crate::{BUCKET, Outcome as _, World};
 
 /// Key with the old versions that fill etcd.
 const FLOODED: &str = "/registry/events/default/flood";
 /// Talos' discovery forgets a node that is off for longer.
 const HALF_AN_HOUR: Duration = Duration::from_secs(31 * 60);
 /// Maximum time until etcd accepts a change of its members.
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(120);
 
-pub(super) fn destroy(world: &World, mut nodes: Range<usize>) -> Result<(), Error> {
-    nodes.try_for_each(|node| world.talos.destroy_node(node))
+/// Destroys a majority. cp-1 survives.
+pub(super) fn destroy(world: &World, nodes: Range<usize>) -> Result<(), Error> {
+    for node in nodes {
+        world.talos.destroy_node(node)?;
+    }
+    await_no_leader(world, 0);
+    Ok(())
 }
 
 pub(super) fn wipe(world: &World, nodes: Range<usize>) -> Result<(), Error> {
@@ -82,6 +89,8 @@ pub(super) fn give_addresses(talos: &Simulator, first: u8) -> Result<(), Error> 
 pub(super) fn retire_fourth(world: &World) -> Result<(), Error> {
     world.talos.stop_node(3)?;
     world.talos.let_pass(3, HALF_AN_HOUR);
+    await_quorum(world, 0);
+
     let members = etcdctl(world, &["member", "list"], b"");
     let member = members.lines().find(|line| line.contains("cp-4"));
     let id = member.and_then(|line| line.split(',').next());
@@ -94,6 +103,7 @@ pub(super) fn retire_fourth(world: &World) -> Result<(), Error> {
         }
         std::thread::sleep(POLL);
     }
+
     // etcd writes the new list to its database a moment later, unless something needs all of it.
     let defragment = ["-n", &first, "etcd", "defrag"];
     world.talos.talosctl(&defragment)?;
@@ -102,28 +112,19 @@ pub(super) fn retire_fourth(world: &World) -> Result<(), Error> {
 
 /// Fills etcd with old versions of a key and compacts them. A defragmentation then frees the space.
 pub(super) fn flood(world: &World) -> Result<(), Error> {
-    let value = world.path("flood");
-    std::fs::write(&value, vec![b'x'; 1 << 20]).expect("a written value");
-    let endpoints = world.talos.etcd_endpoints();
-    let put = || {
-        let mut put = world.command(tool("etcd-3.5/etcdctl"));
-        put.args(["--endpoints", &endpoints[0], "put", FLOODED]);
-        put.stdin(std::fs::File::open(&value).expect("the value"));
-        put.output().expect("etcdctl")
-    };
-    let refusal = loop {
-        let output = put();
-        if !output.status.success() {
-            break text(&output.stderr);
-        }
-    };
-    assert!(refusal.contains("space exceeded"), "{refusal}");
-    // Its name would tell a reader what is wrong.
-    std::fs::remove_file(&value).expect("a deleted value");
+    let value = vec![b'x'; 1 << 20];
+    let refusal = (0..4 * QUOTA)
+        .step_by(value.len())
+        .map(|_| try_etcdctl(world, &["put", FLOODED], &value))
+        .find(|put| put.exit_code() != 0)
+        .expect("a full database");
+    refusal.stderr(contains("space exceeded"));
+
     etcdctl(world, &["del", FLOODED], b"");
     let (_, revision) = world.talos.hash_kv(0)?;
     let revision = revision.to_string();
     etcdctl(world, &["compaction", "--physical", &revision], b"");
+
     // Until it restarts, an idle etcd reports the free pages as used.
     world.talos.stop_node(0)?;
     world.talos.start_node(0)?;
@@ -131,10 +132,9 @@ pub(super) fn flood(world: &World) -> Result<(), Error> {
 }
 
 pub(super) fn back_up(world: &World) {
-    let place = "s3://backups/prod";
-    let now = ["now", "--direct", place, "-R", "recipients.txt"];
-    let output = world.ours("kubectl-etcdbackup", &now);
-    assert!(output.status.success(), "{}", text(&output.stderr));
+    world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt")
+        .success();
 }
 
 pub(super) fn damage_newest_backup(world: &World) {

@@ -1,9 +1,9 @@
 //! `recover-check nodes` compares the machine configs of the nodes.
 
-use e2e::text;
+use e2e::prelude::*;
 
-use super::outage::assert_nothing_changed;
-use super::{check, json, of, three};
+use super::report::{findings, severities};
+use super::{admin, assert_nothing_changed, scripted};
 
 const KEY: &str = "TUOI2xzyrYePH0w/tvFeSzZ97DnqWNcmcBvBitlUAE0=";
 const OTHER: &str = "QGuzYyN26Ub2TikASHfHzcFNZgcO6wEUOA6W25nTUlw=";
@@ -16,33 +16,34 @@ fn config(key: &str) -> String {
 
 #[test]
 fn a_node_with_other_secrets_is_reported_without_showing_them() {
-    let world = three();
-    (0..3).for_each(|node| world.talos.set_machine_config(node, &config(KEY)));
-    let (exit, value) = json(&world, &["nodes"]);
-    assert_eq!(exit, 0, "{value}");
-    let found = of(&value, "machine-config");
+    let world = admin(scripted().machine_config(&config(KEY)));
+
+    let report = world
+        .run("talosctl-recover-check nodes -o json")
+        .success()
+        .json();
+    assert_eq!(severities(&report, "machine-config"), ["ok"]);
     assert_eq!(
-        found,
-        [(
-            "ok",
-            "all machine configs have the same CAs, keys and names"
-        )]
+        findings(&report, "machine-config")[0].what,
+        "all machine configs have the same CAs, keys and names"
     );
+
     // A machine with another encryption key could not read the data.
     world.talos.set_machine_config(2, &config(OTHER));
-    let (exit, value) = json(&world, &["nodes"]);
-    assert_eq!(exit, 1);
-    let found = of(&value, "machine-config");
-    assert!(
-        found[0].1.contains("different encryption keys: node cp-1"),
-        "{found:?}"
-    );
+
+    let report = world
+        .run("talosctl-recover-check nodes -o json")
+        .code(1)
+        .json();
+    findings(&report, "machine-config")[0].assert_says("different encryption keys: node cp-1");
+
     for format in ["table", "wide", "json", "yaml"] {
-        let shown = check(&world, &["nodes", "-o", format]);
-        let said = text(&shown.stdout) + &text(&shown.stderr);
+        let shown = world
+            .run(&format!("talosctl-recover-check nodes -o {format}"))
+            .all_text();
         assert!(
-            !said.contains(&KEY[..8]) && !said.contains(&OTHER[..8]),
-            "{said}"
+            !shown.contains(&KEY[..8]) && !shown.contains(&OTHER[..8]),
+            "{shown}"
         );
     }
     assert_nothing_changed(&world);

@@ -1,61 +1,77 @@
 //! Snapshots forged by an attacker without the cluster's keys. Their digest is correct.
 
-use e2e::terminal::Terminal;
-use e2e::{World, text, tool};
+use e2e::kubernetes::fixture;
+use e2e::prelude::*;
+use e2e::{quote, tool};
 use serde_json::{Value, json};
 use talos_sim::Simulator;
 
-use super::strangers::{USUAL, lost, own_authority, stops, unpacked, waiting, with_authority};
-use super::{code, json, of, refused};
-use crate::support::ok;
+use super::report::{absent_members, findings, severities};
+use super::strangers::{USUAL, assert_refused, own_authority, waiting, with_authority};
 
-/// A ClusterRoleBinding that makes anonymous users cluster-admin.
-fn binding() -> (String, Value) {
-    let object = json!({
-        "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
-        "metadata": {"name": "system:evil"},
-        "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"},
-        "subjects": [{"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": "system:anonymous"}],
-    });
-    (
-        "/registry/clusterrolebindings/system:evil".to_owned(),
-        object,
-    )
-}
+/// An etcd of the attacker.
+struct Forger(World);
 
-fn plain_secret() -> (String, Value) {
-    let secret = json!({
-        "apiVersion": "v1", "kind": "Secret", "data": {},
-        "metadata": {"name": "token", "namespace": "kube-system"},
-    });
-    ("/registry/secrets/kube-system/token".to_owned(), secret)
-}
-
-/// Creates a snapshot with additional objects, based on an empty etcd or on an existing snapshot.
-fn forged(restored: Option<&[u8]>, objects: &[(String, Value)]) -> Vec<u8> {
-    let folder = tempfile::tempdir().unwrap();
-    let mut talos = Simulator::builder().etcd(&tool("etcd-3.5/etcd"));
-    if let Some(snapshot) = restored {
-        let file = folder.path().join("real.snapshot");
-        std::fs::write(&file, snapshot).unwrap();
-        talos = talos.restored_from(&file);
+impl Forger {
+    fn with_empty_etcd() -> Self {
+        let talos = Simulator::builder().etcd(&tool("etcd-3.5/etcd"));
+        Self(World::around(talos.start().unwrap()))
     }
-    let world = World::around(talos.start().unwrap());
-    let endpoint = world.talos.etcd_endpoints().remove(0);
-    for (key, object) in objects {
-        let mut put = world.command(tool("etcd-3.5/etcdctl"));
-        put.args(["--endpoints", &endpoint, "put", key, &object.to_string()]);
-        ok(&put.output().unwrap());
+
+    /// Starts with the objects of the victim's `db.snapshot`.
+    fn with_objects_of(victim: &World) -> Self {
+        let talos = Simulator::builder()
+            .control_planes(1)
+            .etcd(&tool("etcd-3.5/etcd"))
+            .restored_from(&victim.path("db.snapshot"));
+        Self(World::around(talos.start().unwrap()))
     }
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "forged.snapshot"]));
-    std::fs::read(world.path("forged.snapshot")).unwrap()
+
+    fn put(&self, key: &str, object: &Value) -> &Self {
+        let endpoint = &self.0.talos.etcd_endpoints()[0];
+        let object = quote(&object.to_string());
+
+        self.0
+            .run(&format!("$TOOLS/etcd-3.5/etcdctl --endpoints {endpoint} --dial-timeout 2m --command-timeout 2m put {key} {object}"))
+            .success();
+        self
+    }
+
+    /// Makes a user cluster-admin.
+    fn put_binding(&self, key: &str, user: &str) -> &Self {
+        let binding = json!({
+            "apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
+            "metadata": {"name": "system:evil"},
+            "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"},
+            "subjects": [{"apiGroup": "rbac.authorization.k8s.io", "kind": "User", "name": user}],
+        });
+        self.put(&format!("/registry/clusterrolebindings/{key}"), &binding)
+    }
+
+    fn put_plain_secret(&self) -> &Self {
+        let secret = json!({
+            "apiVersion": "v1", "kind": "Secret", "data": {},
+            "metadata": {"name": "token", "namespace": "kube-system"},
+        });
+        self.put("/registry/secrets/kube-system/token", &secret)
+    }
+
+    /// Replaces a file of the victim with a snapshot of this etcd.
+    fn save_as(&self, victim: &World, name: &str) {
+        self.0
+            .run("talosctl-snapshot-take -o forged.snapshot")
+            .success();
+        std::fs::rename(self.0.path("forged.snapshot"), victim.path(name)).unwrap();
+    }
 }
 
 /// Creates a control plane that waits for a restore, with the machine config of the fixtures.
 fn waiting_cluster() -> World {
     let world = waiting(USUAL, "");
-    let config = with_authority(&own_authority(&world));
-    (0..3).for_each(|node| world.talos.set_machine_config(node, &config));
+    let config = with_authority(own_authority(&world));
+    for node in 0..3 {
+        world.talos.set_machine_config(node, &config);
+    }
     world
 }
 
@@ -66,123 +82,128 @@ fn a_snapshot_with_unencrypted_secrets_is_refused_where_the_cluster_encrypts_the
         "apiVersion": "v1", "kind": "ConfigMap", "data": {"ca.crt": own_authority(&world)},
         "metadata": {"name": "kube-root-ca.crt", "namespace": "kube-system"},
     });
-    let objects = [
-        (
-            "/registry/configmaps/kube-system/kube-root-ca.crt".to_owned(),
-            config_map,
-        ),
-        plain_secret(),
-        binding(),
-    ];
-    std::fs::write(world.path("db.snapshot"), forged(None, &objects)).unwrap();
-    let words = "in the snapshot is not encrypted, but node";
-    stops(&world, "keys", words, "snapshot-with-plain-secrets");
+    Forger::with_empty_etcd()
+        .put(
+            "/registry/configmaps/kube-system/kube-root-ca.crt",
+            &config_map,
+        )
+        .put_plain_secret()
+        .put_binding("system:evil", "system:anonymous")
+        .save_as(&world, "db.snapshot");
+
+    assert_refused(
+        &world,
+        "keys",
+        "in the snapshot is not encrypted, but node",
+        "snapshot-with-plain-secrets",
+    );
 }
 
 /// Secrets from before encryption was switched on stay like this until somebody writes them again.
 #[test]
 fn unencrypted_secrets_are_a_warning_if_the_author_is_known() {
     let world = waiting_cluster();
-    let real = unpacked("after.snap.zst");
-    std::fs::write(
-        world.path("real.snapshot"),
-        forged(Some(&real), &[plain_secret()]),
-    )
-    .unwrap();
-    let push = "talosctl-snapshot-push -f real.snapshot s3://backups/prod -R recipients.txt --cluster-name prod";
-    ok(&world.shell(push));
-    ok(&world.shell("talosctl-snapshot-pull s3://backups/prod -i key.txt -o db.snapshot --force"));
-    let keys = |arguments: &[&str]| {
-        let (_, value) = json(&world, &[&["snapshot"], arguments].concat());
-        let (severity, what) = of(&value, "keys")[0];
-        (severity.to_owned(), what.to_owned(), lost(&value))
-    };
-    let (severity, what, gone) = keys(&["db.snapshot"]);
-    assert_eq!(severity, "warn", "{what}");
-    assert!(what.contains("the backup is signed by os:admin"), "{what}");
-    assert_eq!(keys(&["s3://backups/prod", "-i", "key.txt"]).0, "warn");
-    let node = world.talos.address(0);
-    let restore = |gone: &str, more: &[&str]| {
-        let restore = ["-n", &node, "--lost", gone, "db.snapshot", "--dry-run"];
-        world.ours("talosctl-recover-bootstrap", &[&restore[..], more].concat())
-    };
-    let restored = restore(&gone, &[]);
-    ok(&restored);
-    let said = text(&restored.stderr);
+    let forger = Forger::with_objects_of(&world);
+    forger.put_plain_secret().save_as(&world, "real.snapshot");
+    forger
+        .put_binding("system:evil", "system:anonymous")
+        .save_as(&world, "other.snapshot");
+    drop(forger);
+    world.run("talosctl-snapshot-push -f real.snapshot s3://backups/prod -R recipients.txt --cluster-name prod").success();
+    world
+        .run("talosctl-snapshot-pull s3://backups/prod -i key.txt -o db.snapshot --force")
+        .success();
+
+    let report = world
+        .run("talosctl-recover-check snapshot s3://backups/prod -i key.txt -o json")
+        .json();
+    assert_eq!(severities(&report, "keys")[0], "warn");
+
+    let report = world
+        .run("talosctl-recover-check snapshot db.snapshot -o json")
+        .json();
+    let keys = &findings(&report, "keys")[0];
     assert!(
-        said.contains("1 Secret in the snapshot is not encrypted"),
-        "{said}"
+        keys.is("warn", "the backup is signed by os:admin"),
+        "{keys:?}"
     );
+
+    let lost = absent_members(&report);
+    let restore =
+        format!("talosctl-recover-bootstrap -n $NODE1 --lost {lost} db.snapshot --dry-run");
+    world
+        .run(&restore)
+        .success()
+        .stderr(contains("1 Secret in the snapshot is not encrypted"));
+
     // The signature counts only for the snapshot that was signed.
-    let other = forged(Some(&real), &[plain_secret(), binding()]);
-    std::fs::write(world.path("db.snapshot"), other).unwrap();
-    refused(&restore(&gone, &[]), 65, "`--allow-unsigned`");
-    ok(&restore(&keys(&["db.snapshot"]).2, &["--allow-unsigned"]));
+    world.run("cp other.snapshot db.snapshot").success();
+
+    world.run(&restore).refused(65, "`--allow-unsigned`");
+    world.run(&format!("{restore} --allow-unsigned")).success();
 }
 
 #[test]
 fn new_administrators_are_shown_before_a_restore() {
     let world = waiting_cluster();
-    let real = unpacked("after.snap.zst");
-    std::fs::write(world.path("real.snapshot"), &real).unwrap();
-    let (_, value) = json(&world, &["snapshot", "real.snapshot"]);
-    assert_eq!(of(&value, "admins")[0].0, "ok", "{value:#}");
 
-    std::fs::write(world.path("db.snapshot"), forged(Some(&real), &[binding()])).unwrap();
-    let (_, value) = json(&world, &["snapshot", "db.snapshot"]);
-    let (severity, what) = of(&value, "admins")[0];
-    assert_eq!(severity, "warn", "{what}");
-    assert!(what.contains("User system:anonymous"), "{what}");
+    let report = world
+        .run("talosctl-recover-check snapshot db.snapshot -o json")
+        .json();
+    assert_eq!(severities(&report, "admins")[0], "ok", "{report:#}");
 
-    let (node, gone) = (world.talos.address(0), lost(&value));
-    let restore = ["-n", &node, "--lost", &gone, "db.snapshot", "--dry-run"];
-    let output = world.ours("talosctl-recover-bootstrap", &restore);
-    let stderr = text(&output.stderr);
-    assert_eq!(code(&output), 0, "{stderr}");
-    assert!(stderr.contains("User system:anonymous"), "{stderr}");
-    assert!(stderr.contains("admission webhooks: "), "{stderr}");
-}
+    Forger::with_objects_of(&world)
+        .put_binding("system:evil", "system:anonymous")
+        .save_as(&world, "db.snapshot");
 
-/// A ClusterRoleBinding that looks harmless.
-fn quiet_binding() -> (String, Value) {
-    let (_, mut object) = binding();
-    object["subjects"][0]["name"] = "jane".into();
-    ("/registry/clusterrolebindings/team".to_owned(), object)
+    let report = world
+        .run("talosctl-recover-check snapshot db.snapshot -o json")
+        .json();
+    let admins = &findings(&report, "admins")[0];
+    assert!(admins.is("warn", "User system:anonymous"), "{admins:?}");
+
+    let lost = absent_members(&report);
+    world
+        .run(&format!(
+            "talosctl-recover-bootstrap -n $NODE1 --lost {lost} db.snapshot --dry-run"
+        ))
+        .success()
+        .stderr(contains("User system:anonymous"))
+        .stderr(contains("admission webhooks: "));
 }
 
 #[test]
 fn administrators_that_the_previous_backup_does_not_have_are_named() {
     let world = waiting_cluster();
-    let real = unpacked("after.snap.zst");
-    let changed = forged(Some(&real), &[quiet_binding()]);
-    let push = |file: &str, snapshot: &[u8]| {
-        std::fs::write(world.path(file), snapshot).unwrap();
-        let to = ["s3://backups/prod", "-R", "recipients.txt"];
-        let arguments = [&["-f", file, "--cluster-name", "prod"], &to[..]].concat();
-        ok(&world.ours("talosctl-snapshot-push", &arguments));
-    };
-    push("older.snapshot", &real);
-    push("db.snapshot", &changed);
-    for compared in [
-        &["snapshot", "db.snapshot", "--against", "older.snapshot"][..],
-        &["snapshot", "s3://backups/prod", "-i", "key.txt"],
-    ] {
-        let (_, value) = json(&world, compared);
-        let (severity, what) = of(&value, "admins")[0];
-        assert_eq!(severity, "warn", "{what}");
-        assert!(what.contains(": User jane; cluster-admins: "), "{what}");
+    std::fs::write(world.path("older.snapshot"), fixture("after")).unwrap();
+    // This binding looks harmless.
+    Forger::with_objects_of(&world)
+        .put_binding("team", "jane")
+        .save_as(&world, "db.snapshot");
+    for file in ["older.snapshot", "db.snapshot"] {
+        world
+            .run(&format!("talosctl-snapshot-push -f {file} s3://backups/prod -R recipients.txt --cluster-name prod"))
+            .success();
     }
-    let (_, value) = json(&world, &["snapshot", "db.snapshot"]);
-    let gone = lost(&value);
-    let guide = [
-        "s3://backups/prod",
-        "-i",
-        "key.txt",
-        "--lost",
-        &gone,
-        "--dry-run",
-    ];
-    let mut guide = Terminal::start(&world, "talosctl-recover-guide", &guide);
+
+    let of_files = world
+        .run("talosctl-recover-check snapshot db.snapshot --against older.snapshot -o json")
+        .json();
+    let of_store = world
+        .run("talosctl-recover-check snapshot s3://backups/prod -i key.txt -o json")
+        .json();
+    for report in [&of_files, &of_store] {
+        let admins = &findings(report, "admins")[0];
+        assert!(
+            admins.is("warn", ": User jane; cluster-admins: "),
+            "{admins:?}"
+        );
+    }
+
+    let lost = absent_members(&of_files);
+    let mut guide = world.terminal(&format!(
+        "talosctl-recover-guide s3://backups/prod -i key.txt --lost {lost} --dry-run"
+    ));
     guide.expect("Number of the backup").answer("1");
     guide
         .expect("Save the backup as")
@@ -190,6 +211,6 @@ fn administrators_that_the_previous_backup_does_not_have_are_named() {
     guide.expect("from before the problem").answer("yes");
     guide.expect("new cluster-admins, not in");
     guide.expect("User jane");
-    guide.interrupt();
-    guide.end();
+    guide.expect("Node to restore etcd on").keys("\u{3}");
+    guide.assert().code(130);
 }

@@ -2,29 +2,13 @@
 
 use std::net::TcpListener;
 
-use kube_sim::KubeSim;
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use e2e::prelude::*;
+use kube_sim::ADMIN_GROUP;
 
-use super::kubernetes::{Cluster, healthy};
-use super::*;
-
-/// The administrator's kubeconfig with these lines added to its cluster and its user.
-fn with_lines(cluster: &Cluster, in_cluster: &str, in_user: &str) -> String {
-    let admin = cluster.kubernetes.kubeconfig(&[kube_sim::ADMIN_GROUP]);
-    let admin = admin.unwrap();
-    e2e::kubernetes::plant(&admin);
-    admin
-        .replace(
-            "  cluster:\n    server",
-            &format!("  cluster:\n{in_cluster}    server"),
-        )
-        .replace("  user:\n", &format!("  user:\n{in_user}"))
-}
-
-/// Runs `recovered` while every node returns this kubeconfig.
-fn recovered(cluster: &Cluster, sent: &str) -> (i32, Value) {
-    cluster.world.talos.set_kubeconfig(sent).unwrap();
-    json(&cluster.world, &["recovered"])
-}
+use super::kubernetes::{Cluster, healthy, kubeconfig, kubeconfig_of_another_cluster};
+use super::report::{findings, severities};
 
 /// Login programs that create the file PWNED.
 const PROGRAMS: [&str; 2] = [
@@ -32,113 +16,157 @@ const PROGRAMS: [&str; 2] = [
     "    auth-provider:\n      name: gcp\n      config:\n        cmd-path: /bin/sh\n        cmd-args: pwned.sh\n",
 ];
 
+fn add_to_cluster(kubeconfig: &str, lines: &str) -> String {
+    kubeconfig.replace(
+        "  cluster:\n    server",
+        &format!("  cluster:\n{lines}    server"),
+    )
+}
+
+fn add_to_user(kubeconfig: &str, lines: &str) -> String {
+    kubeconfig.replace("  user:\n", &format!("  user:\n{lines}"))
+}
+
+fn field<'a>(kubeconfig: &'a str, name: &str) -> &'a str {
+    let (_, rest) = kubeconfig.split_once(&format!("{name}: ")).unwrap();
+    rest.lines().next().unwrap()
+}
+
+fn decoded_field(kubeconfig: &str, name: &str) -> String {
+    String::from_utf8(BASE64_STANDARD.decode(field(kubeconfig, name)).unwrap()).unwrap()
+}
+
 #[test]
 fn a_kubeconfig_from_a_node_starts_no_program() {
-    let cluster = healthy();
-    std::fs::write(cluster.world.path("pwned.sh"), "touch PWNED\n").unwrap();
+    let Cluster { world, kubernetes } = healthy();
+    std::fs::write(world.path("pwned.sh"), "touch PWNED\n").unwrap();
+
     for program in PROGRAMS {
-        let sent = with_lines(&cluster, "", program);
-        let (exit, value) = recovered(&cluster, &sent);
-        assert!(!cluster.world.path("PWNED").exists(), "{program}");
+        let hostile = add_to_user(&kubeconfig(&kubernetes, ADMIN_GROUP), program);
+        world.talos.set_kubeconfig(&hostile).unwrap();
+
         // The certificates in it are still used.
-        assert_eq!(exit, 0, "{value:#}");
+        world
+            .run("talosctl-recover-check recovered -o json")
+            .success();
+
+        assert!(!world.path("PWNED").exists(), "{program}");
     }
 }
 
 #[test]
 fn a_kubeconfig_from_a_node_starts_no_program_when_the_operators_own_reaches_nothing() {
-    let cluster = healthy();
-    let elsewhere = KubeSim::start(&e2e::kubernetes::fixture("after"), &[]).unwrap();
-    let own = elsewhere.kubeconfig(&[kube_sim::ADMIN_GROUP]).unwrap();
-    e2e::kubernetes::plant(&own);
-    std::fs::write(cluster.world.path("own"), own).unwrap();
-    let sent = with_lines(&cluster, "", PROGRAMS[0]);
-    cluster.world.talos.set_kubeconfig(&sent).unwrap();
-    let output = check(&cluster.world, &["recovered", "--kubeconfig", "own"]);
-    assert!(!cluster.world.path("PWNED").exists());
-    assert_eq!(code(&output), 0, "{}", text(&output.stdout));
+    let Cluster { world, kubernetes } = healthy();
+    std::fs::write(world.path("own"), kubeconfig_of_another_cluster()).unwrap();
+    let hostile = add_to_user(&kubeconfig(&kubernetes, ADMIN_GROUP), PROGRAMS[0]);
+    world.talos.set_kubeconfig(&hostile).unwrap();
+
+    world
+        .run("talosctl-recover-check recovered --kubeconfig own")
+        .success();
+
+    assert!(!world.path("PWNED").exists());
 }
 
 #[test]
 fn a_kubeconfig_from_a_node_sends_no_file_of_the_operator() {
-    let cluster = healthy();
-    std::fs::write(cluster.world.path("vault-token"), "hvs.operator").unwrap();
-    let sent = with_lines(&cluster, "", "    tokenFile: vault-token\n");
-    let (exit, value) = recovered(&cluster, &sent);
-    let requests = cluster.kubernetes.requests();
-    let with_token = requests.iter().filter(|line| line.contains("token"));
-    assert_eq!(with_token.count(), 0, "{requests:?}");
-    assert_eq!(exit, 0, "{value:#}");
+    let Cluster { world, kubernetes } = healthy();
+    std::fs::write(world.path("vault-token"), "hvs.operator").unwrap();
+    let hostile = add_to_user(
+        &kubeconfig(&kubernetes, ADMIN_GROUP),
+        "    tokenFile: vault-token\n",
+    );
+    world.talos.set_kubeconfig(&hostile).unwrap();
+
+    world
+        .run("talosctl-recover-check recovered -o json")
+        .success();
+
+    let requests = kubernetes.requests();
+    assert!(
+        !requests.iter().any(|line| line.contains("token")),
+        "{requests:?}"
+    );
 }
 
 #[test]
 fn a_kubeconfig_from_a_node_cannot_name_certificate_files() {
-    let cluster = healthy();
-    let mut sent = with_lines(&cluster, "", "");
+    let Cluster { world, kubernetes } = healthy();
+    let mut hostile = kubeconfig(&kubernetes, ADMIN_GROUP);
     for name in ["certificate-authority", "client-certificate", "client-key"] {
-        let (before, rest) = sent.split_once(&format!("{name}-data: ")).unwrap();
-        let (data, after) = rest.split_once('\n').unwrap();
-        let file = cluster.world.path(name);
-        let command = format!("echo {data} | base64 -d > {}", file.display());
-        assert!(cluster.world.shell(&command).status.success());
-        sent = format!("{before}{name}: {}\n{after}", file.display());
+        let inline = format!("{name}-data");
+        let file = world.path(name);
+        std::fs::write(&file, decoded_field(&hostile, &inline)).unwrap();
+        hostile = hostile.replace(
+            &format!("{inline}: {}", field(&hostile, &inline)),
+            &format!("{name}: {}", file.display()),
+        );
     }
-    let (exit, value) = recovered(&cluster, &sent);
-    assert_eq!(exit, 69, "{value:#}");
-    let api = of(&value, "api")[0].1;
-    assert!(api.contains("has no CA"), "{api}");
+    world.talos.set_kubeconfig(&hostile).unwrap();
+
+    let report = world
+        .run("talosctl-recover-check recovered -o json")
+        .code(69)
+        .json();
+
+    findings(&report, "api")[0].assert_says("has no CA");
 }
 
 #[test]
 fn a_kubeconfig_from_a_node_chooses_no_proxy() {
-    let cluster = healthy();
+    let Cluster { world, kubernetes } = healthy();
     let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
     proxy.set_nonblocking(true).unwrap();
     let line = format!("    proxy-url: http://{}\n", proxy.local_addr().unwrap());
-    let (exit, value) = recovered(&cluster, &with_lines(&cluster, &line, ""));
+    let hostile = add_to_cluster(&kubeconfig(&kubernetes, ADMIN_GROUP), &line);
+    world.talos.set_kubeconfig(&hostile).unwrap();
+
+    world
+        .run("talosctl-recover-check recovered -o json")
+        .success();
+
     assert!(proxy.accept().is_err(), "the proxy was contacted");
-    assert_eq!(exit, 0, "{value:#}");
 }
 
 #[test]
 fn a_kubeconfig_from_a_node_cannot_switch_off_certificate_checks() {
-    let cluster = healthy();
-    let stranger = KubeSim::start(&e2e::kubernetes::fixture("after"), &[]).unwrap();
-    let other = stranger.kubeconfig(&[kube_sim::ADMIN_GROUP]).unwrap();
-    e2e::kubernetes::plant(&other);
-    let authority = |config: &str| {
-        let line = config.lines().find(|line| line.contains("authority-data"));
-        line.unwrap().to_owned()
-    };
-    let sent = with_lines(&cluster, "    insecure-skip-tls-verify: true\n", "");
-    let sent = sent.replace(&authority(&sent), &authority(&other));
-    let (exit, value) = recovered(&cluster, &sent);
-    assert_ne!(exit, 0, "{value:#}");
-    assert_eq!(of(&value, "api")[0].0, "unknown", "{value:#}");
+    const AUTHORITY: &str = "certificate-authority-data";
+    let Cluster { world, kubernetes } = healthy();
+    let own = kubeconfig(&kubernetes, ADMIN_GROUP);
+    let hostile = add_to_cluster(&own, "    insecure-skip-tls-verify: true\n").replace(
+        field(&own, AUTHORITY),
+        field(kubeconfig_of_another_cluster(), AUTHORITY),
+    );
+    world.talos.set_kubeconfig(&hostile).unwrap();
+
+    let report = world
+        .run("talosctl-recover-check recovered -o json")
+        .code(77)
+        .json();
+
+    assert_eq!(severities(&report, "api")[0], "unknown", "{report:#}");
 }
 
 #[test]
 fn the_operators_own_kubeconfig_may_start_a_login_program() {
-    let cluster = healthy();
-    let admin = with_lines(&cluster, "", "");
-    let field = |name: &str| {
-        let (_, rest) = admin.split_once(&format!("{name}: ")).unwrap();
-        rest.lines().next().unwrap().to_owned()
-    };
-    let script = format!(
-        "pem() {{ base64 -d | awk '{{printf \"%s\\\\n\", $0}}'; }}\n\
-         printf '{{\"apiVersion\":\"client.authentication.k8s.io/v1\",\"kind\":\"ExecCredential\",\"status\":{{\"clientCertificateData\":\"%s\",\"clientKeyData\":\"%s\"}}}}' \
-         \"$(echo {} | pem)\" \"$(echo {} | pem)\"\n",
-        field("client-certificate-data"),
-        field("client-key-data"),
-    );
-    std::fs::write(cluster.world.path("login.sh"), script).unwrap();
+    let Cluster { world, kubernetes } = healthy();
+    let admin = kubeconfig(&kubernetes, ADMIN_GROUP);
+    let credential = serde_json::json!({
+        "apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential",
+        "status": {
+            "clientCertificateData": decoded_field(&admin, "client-certificate-data"),
+            "clientKeyData": decoded_field(&admin, "client-key-data"),
+        },
+    });
+    std::fs::write(world.path("credential.json"), credential.to_string()).unwrap();
     let (before, _) = admin.split_once("    client-certificate-data").unwrap();
     let own = format!(
-        "{before}    exec:\n      apiVersion: client.authentication.k8s.io/v1\n      interactiveMode: Never\n      command: /bin/sh\n      args: [login.sh]\n"
+        "{before}    exec:\n      apiVersion: client.authentication.k8s.io/v1\n      interactiveMode: Never\n      command: cat\n      args: [credential.json]\n"
     );
-    std::fs::write(cluster.world.path("own"), own).unwrap();
-    cluster.world.talos.set_kubeconfig("of no use").unwrap();
-    let (exit, value) = json(&cluster.world, &["recovered", "--kubeconfig", "own"]);
-    assert_eq!(exit, 0, "{value:#}");
+    std::fs::write(world.path("own"), own).unwrap();
+    world.talos.set_kubeconfig("of no use").unwrap();
+
+    world
+        .run("talosctl-recover-check recovered --kubeconfig own -o json")
+        .success();
 }

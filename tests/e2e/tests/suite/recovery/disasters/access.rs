@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use e2e::{World, make_key};
 use talos_sim::{Simulator, Validity};
 
-use super::Operator;
+use super::operator::Operator;
 use crate::backup::in_cluster::installed;
-use crate::support::{backed_up, ok, serving};
+use crate::support::serving;
 
 /// The hint on a screen, with its commands.
 fn hint(screen: &str) -> &str {
@@ -23,7 +23,9 @@ fn the_screen_names_the_cluster_and_healthy_is_not_the_end() {
     let world = World::around(talos.start().unwrap());
     let admin = world.talos.talosconfig(&["os:admin"]).unwrap();
     admin.write(&world.path("talosconfig")).unwrap();
+
     let operator = Operator::checks(&world);
+
     let screen = &operator.screen;
     assert!(operator.reads("healthy"), "{screen}");
     let above_the_table = screen.split("\n\n").next().unwrap_or_default();
@@ -35,15 +37,20 @@ fn the_screen_names_the_cluster_and_healthy_is_not_the_end() {
         // Otherwise an expired kubeconfig looks like a broken cluster.
         "talosctl -n ",
     ] {
-        assert!(commands.iter().any(|one| one.starts_with(next)), "{screen}");
+        assert!(
+            commands.iter().any(|command| command.starts_with(next)),
+            "{screen}"
+        );
     }
 }
 
 #[test]
 fn each_unusable_talosconfig_has_its_own_hint() {
     let world = World::around(Simulator::builder().start().unwrap());
-    let (own, other) = (world.talos.authority(), world.talos.other_authority());
+    let own = world.talos.authority();
+    let other = world.talos.other_authority();
     let mut hints = BTreeSet::new();
+
     for (authority, role, validity) in [
         (own, "os:admin", Validity::expired()),
         // The clock of this machine is behind.
@@ -56,7 +63,9 @@ fn each_unusable_talosconfig_has_its_own_hint() {
         let mut config = world.talos.talosconfig_for(identity);
         config.authority = authority.pem();
         config.write(&world.path("talosconfig")).unwrap();
+
         let operator = Operator::checks(&world);
+
         // Fails if a command has a placeholder.
         operator.commands();
         let hint = hint(&operator.screen).to_owned();
@@ -67,17 +76,21 @@ fn each_unusable_talosconfig_has_its_own_hint() {
 #[test]
 fn an_expired_kubeconfig_is_replaced_by_the_command_in_the_hint() {
     let cluster = installed();
-    let (world, config) = (&cluster.world, cluster.world.path(".kube/config"));
+    let world = &cluster.world;
+    let config = world.path(".kube/config");
     let new = std::fs::read_to_string(&config).unwrap();
     world.talos.set_kubeconfig(&new).unwrap();
     let expired = cluster.kubernetes.expired_kubeconfig().unwrap();
     std::fs::write(&config, expired).unwrap();
+
     let mut operator = Operator::runs(world, "kubectl etcdbackup now");
     let renewal = operator.commands().pop().unwrap();
     assert!(renewal.ends_with(" kubeconfig"), "{renewal}");
+
     operator.types(&renewal);
     // talosctl adds it to this file.
     std::fs::write(&config, &operator.screen).unwrap();
+
     operator.types("kubectl etcdbackup now");
     let screen = &operator.screen;
     assert!(screen.contains("backup stored"), "{screen}");
@@ -86,10 +99,11 @@ fn an_expired_kubeconfig_is_replaced_by_the_command_in_the_hint() {
 #[test]
 fn each_reason_why_a_backup_cannot_be_fetched_has_its_own_hint() {
     let world = serving();
-    ok(&backed_up(&world, &["s3://backups/prod"], &[]));
+    world.run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --cluster-name prod").success();
     std::fs::create_dir(world.path("other")).unwrap();
     make_key(&world.path("other"));
     let mut hints = BTreeSet::new();
+
     for line in [
         "talosctl-snapshot-pull s3://backups/prod",
         "talosctl-snapshot-pull s3://backups/prod -i other/key.txt",
@@ -100,6 +114,8 @@ fn each_reason_why_a_backup_cannot_be_fetched_has_its_own_hint() {
         "talosctl-snapshot-pull s3://backups -i key.txt",
     ] {
         let operator = Operator::runs(&world, &format!("{line} -o db.snapshot"));
+
+        // Fails if a command has a placeholder.
         operator.commands();
         let hint = hint(&operator.screen).to_owned();
         assert!(hints.insert(hint), "{line}:\n{}", operator.screen);

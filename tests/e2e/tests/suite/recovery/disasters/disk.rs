@@ -1,8 +1,9 @@
 //! The disk of a node is full.
 
 use e2e::World;
+use e2e::etcd_keys::await_quorum;
 
-use super::Operator;
+use super::operator::Operator;
 
 #[test]
 fn a_node_with_a_full_disk_needs_space_and_no_wipe() {
@@ -11,16 +12,27 @@ fn a_node_with_a_full_disk_needs_space_and_no_wipe() {
     admin.write(&world.path("talosconfig")).unwrap();
     world.talos.fill_disk(1).unwrap();
     world.talos.await_exits(1).unwrap();
+    await_quorum(&world, 0);
+
     let mut operator = Operator::checks(&world);
     operator.reaches("degraded");
     let commands = operator.commands();
-    let wipes = |command: &String| command.contains("wipe");
-    assert!(!commands.iter().any(wipes), "{}", operator.screen);
-    let mut commands = commands.iter();
-    let usage = commands.find(|command| command.contains(" usage /var "));
+    assert!(
+        !commands.iter().any(|command| command.contains("wipe")),
+        "{}",
+        operator.screen
+    );
+
+    let usage = commands
+        .iter()
+        .find(|command| command.contains(" usage /var "));
     operator.types(usage.expect("a command that shows what fills the disk"));
-    let screen = &operator.screen;
-    assert!(screen.contains("/var/log/containers"), "{screen}");
+    assert!(
+        operator.screen.contains("/var/log/containers"),
+        "{}",
+        operator.screen
+    );
+
     world.talos.free_disk(1).unwrap();
     world.talos.await_healthy(1).unwrap();
 }

@@ -1,32 +1,35 @@
 //! `make practice`.
 
-use std::io::Write;
-use std::process::{Command, Stdio};
+use std::time::Duration;
 
-use e2e::text;
+use assert_cmd::Command;
+use e2e::prelude::*;
 
 /// Without a terminal, the shell reads its commands from stdin.
 const TYPED: &str = "\
 talosctl-recover-check </dev/null
 echo repairing
 talos-sim start cp-3
-timeout 60 sh -c 'until talosctl-recover-check; do sleep 1; done' </dev/null
+timeout 120 sh -c 'until talosctl-recover-check; do sleep 1; done' </dev/null
 ";
+
+/// The program makes its own world.
+fn practice(disaster: &str) -> Command {
+    let mut practice = Command::new(e2e::programs().join("practice"));
+    practice
+        .env("DISASTER", disaster)
+        .timeout(Duration::from_secs(300));
+    practice
+}
 
 #[test]
 fn the_cause_of_a_practised_disaster_is_shown_only_at_the_end() {
-    let mut practice = Command::new(e2e::programs().join("practice"))
-        .env("DISASTER", "one-off")
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut stdin = practice.stdin.take().unwrap();
-    stdin.write_all(TYPED.as_bytes()).unwrap();
-    drop(stdin);
-    let output = practice.wait_with_output().unwrap();
-    let shown = text(&output.stdout);
-    assert!(output.status.success(), "{shown}");
+    let shown = practice("one-off")
+        .write_stdin(TYPED)
+        .assert()
+        .success()
+        .stdout_text();
+
     let (before, after) = shown.split_once("\nrepairing\n").unwrap();
     assert!(before.contains("degraded"), "{shown}");
     assert!(!before.contains("was switched off"), "{shown}");
@@ -36,8 +39,8 @@ fn the_cause_of_a_practised_disaster_is_shown_only_at_the_end() {
 
 #[test]
 fn an_unknown_disaster_is_refused_with_a_list() {
-    let mut practice = Command::new(e2e::programs().join("practice"));
-    let refused = practice.env("DISASTER", "flood").output().unwrap();
-    assert_eq!(refused.status.code(), Some(2));
-    assert!(text(&refused.stdout).contains("one-off, "));
+    practice("flood")
+        .assert()
+        .code(2)
+        .stdout(contains("one-off, "));
 }

@@ -1,0 +1,153 @@
+//! An operator who types only what the screens print.
+
+use e2e::World;
+use e2e::terminal::Terminal;
+
+const CHECK: &str = "talosctl-recover-check";
+/// More questions than any program has.
+const QUESTIONS: usize = 30;
+
+/// Types commands at a terminal, and reads the last screen.
+pub(super) struct Operator<'a> {
+    world: &'a World,
+    pub(super) screen: String,
+}
+
+impl<'a> Operator<'a> {
+    /// Runs the first command of the runbook.
+    pub(super) fn checks(world: &'a World) -> Self {
+        Self::runs(world, CHECK)
+    }
+
+    pub(super) fn runs(world: &'a World, line: &str) -> Self {
+        let screen = String::new();
+        let mut operator = Self { world, screen };
+        operator.types(line);
+        operator
+    }
+
+    /// Runs a command line, and answers its questions.
+    pub(super) fn types(&mut self, line: &str) {
+        if let Some(arguments) = line.strip_prefix("talosctl ") {
+            // Only patches of machine configs are quoted, and they have no spaces.
+            let arguments: Vec<&str> = arguments
+                .split(' ')
+                .map(|word| word.trim_matches('\''))
+                .collect();
+            let output = self.world.talos.talosctl(&arguments);
+            self.screen = output.unwrap_or_else(|error| error.to_string());
+            return;
+        }
+
+        let mut terminal = Terminal::start(self.world, "/bin/sh", &["-c", line]);
+        let mut questions = 0;
+        while let Some(question) = terminal.question() {
+            questions += 1;
+            assert!(questions <= QUESTIONS, "{}", terminal.transcript());
+            terminal.answer(answer(&question));
+        }
+        let (status, screen) = terminal.end();
+        self.screen = screen;
+
+        // A confirmation is a flag to add, such as `--confirm prod`.
+        let flags = quoted(&self.screen)
+            .find(|text| text.starts_with("--"))
+            .filter(|flags| status.code() == Some(2) && !line.contains(flags))
+            .map(str::to_owned);
+        if let Some(flags) = flags {
+            self.types(&format!("{line} {flags}"));
+        }
+    }
+
+    /// Checks the verdict. The first screen may still need another command for it, such as `--lost`.
+    pub(super) fn reaches(&mut self, verdict: &str) {
+        if !self.reads(verdict) {
+            let next = self
+                .commands()
+                .pop()
+                .unwrap_or_else(|| self.read_consoles());
+            assert_ne!(next, CHECK, "not {verdict}:\n{}", self.screen);
+            self.types(&next);
+        }
+
+        assert!(self.reads(verdict), "not {verdict}:\n{}", self.screen);
+    }
+
+    /// The next step if the screen asks for the addresses of the nodes, which only their consoles show.
+    fn read_consoles(&self) -> String {
+        let words: Vec<&str> = self.screen.split_whitespace().collect();
+        let asks = "specify the addresses of the control plane nodes with `--endpoints`";
+        assert!(words.join(" ").contains(asks), "no step:\n{}", self.screen);
+
+        let addresses = self.world.talos.endpoints().join(",");
+        format!("talosctl-recover-check --endpoints {addresses}")
+    }
+
+    /// Whether the last verdict contains this word.
+    pub(super) fn reads(&self, verdict: &str) -> bool {
+        self.screen
+            .lines()
+            .rfind(|line| line.starts_with("Verdict:"))
+            .and_then(|line| line.split('.').next())
+            .is_some_and(|sentence| sentence.split([' ', ',']).any(|word| word == verdict))
+    }
+
+    /// The commands on the screen, each once. In error messages, they stand between backticks.
+    pub(super) fn commands(&self) -> Vec<String> {
+        let mut found: Vec<&str> = self
+            .screen
+            .lines()
+            .filter_map(|line| line.strip_prefix("  "))
+            .filter(|line| is_command(line))
+            .collect();
+        if found.is_empty() {
+            found = quoted(&self.screen)
+                .filter(|text| is_command(text))
+                .collect();
+        }
+
+        let mut commands: Vec<String> = Vec::new();
+        for command in found {
+            assert!(can_be_typed(command), "`{command}`:\n{}", self.screen);
+            if !commands.iter().any(|known| known == command) {
+                commands.push(command.to_owned());
+            }
+        }
+        commands
+    }
+}
+
+/// Accepts every default, and agrees to what the screens recommend.
+fn answer(question: &str) -> &'static str {
+    let answers = [
+        ("name of the cluster", "prod"),
+        ("Location", "s3://backups/prod"),
+        ("identity", "key.txt"),
+        ("[no]", "yes"),
+    ];
+
+    answers
+        .iter()
+        .find(|(words, _)| question.contains(words))
+        .map_or("", |(_, answer)| *answer)
+}
+
+fn is_command(text: &str) -> bool {
+    text.starts_with("talosctl") || text.starts_with("kubectl")
+}
+
+/// Text between backticks in hints.
+pub(super) fn quoted(screen: &str) -> impl Iterator<Item = &str> {
+    screen
+        .lines()
+        .filter(|line| line.starts_with("hint:"))
+        .flat_map(|hint| hint.split('`').skip(1).step_by(2))
+}
+
+/// Whether a command has neither placeholders such as FILE nor empty arguments.
+fn can_be_typed(command: &str) -> bool {
+    let is_placeholder =
+        |word: &str| word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    let has_gap = ["  ", "''", "…"].iter().any(|gap| command.contains(gap));
+    !has_gap && !command.split([' ', '/', ',', '=']).any(is_placeholder)
+}
