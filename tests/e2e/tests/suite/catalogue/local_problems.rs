@@ -1,12 +1,9 @@
 //! A problem on the operator's machine is never held against a backup.
 
-use std::os::unix::fs::PermissionsExt;
-
-use e2e::{BUCKET, World, text, tool};
+use e2e::prelude::*;
 use talos_sim::Authority;
 
-use crate::catalogue::freshness::{administered, back_up};
-use crate::support::{code, ok, refused};
+use super::setup::{administered, back_up, make_new_key, object, write_program};
 
 const VERIFY: &str = "kubectl-etcdbackup verify s3://backups/prod";
 const PULL: &str = "talosctl-snapshot-pull s3://backups/prod -o out";
@@ -21,40 +18,35 @@ while read -r line; do :; done"#;
 /// Two backups, of which the newest has passed a deep verification.
 fn verified() -> World {
     let world = administered();
-    back_up(&world, "prod");
-    back_up(&world, "prod");
-    ok(&world.shell(&format!("{VERIFY} --deep -i key.txt")));
+    back_up(&world);
+    back_up(&world);
+    world.run(&format!("{VERIFY} --deep -i key.txt")).success();
     world
 }
 
-fn records(world: &World) -> Vec<Option<Vec<u8>>> {
+fn records(world: &World) -> Vec<Vec<u8>> {
     world
         .s3
         .all_keys(BUCKET)
         .iter()
         .filter(|key| key.contains(".verified"))
-        .map(|key| world.s3.object(BUCKET, key))
+        .map(|key| object(world, key))
         .collect()
 }
 
 /// Runs a command that must name the `problem`, blame no backup and leave all records as they are.
-fn check_blameless(world: &World, command: &str, problem: &str) {
+fn check_blameless(world: &World, command: &str, problem: &str) -> Assert {
     let before = records(world);
-    let output = world.shell(command);
-    let said = text(&output.stdout) + &text(&output.stderr);
 
-    assert_ne!(code(&output), 0, "{command}: {said}");
+    let result = world.run(command).failure();
+
+    let said = result.all_text();
     assert!(said.contains(problem), "{command}: {said}");
     for blame in ["damaged", "older", "do not rely", "wrong with the snapshot"] {
         assert!(!said.contains(blame), "{command}: {said}");
     }
     assert!(records(world) == before, "{command}: {said}");
-}
-
-fn write_program(world: &World, name: &str, script: &str) {
-    let path = world.path(name);
-    std::fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
-    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
+    result
 }
 
 #[test]
@@ -89,11 +81,11 @@ fn a_size_limit_is_named() {
 #[test]
 fn other_keys_leave_the_result_as_it_is() {
     let world = verified();
-    ok(&world.shell("age-keygen -o other.txt && age-keygen -y other.txt > other.pub"));
+    make_new_key(&world);
 
     for (flags, problem) in [
-        ("-i other.txt", "other keys"),
-        ("-i key.txt -R other.pub", "other recipients"),
+        ("-i new.txt", "other keys"),
+        ("-i key.txt -R new-recipients.txt", "other recipients"),
     ] {
         check_blameless(&world, &format!("{VERIFY} --deep {flags}"), problem);
     }
@@ -114,7 +106,7 @@ fn a_weaker_good_result_does_not_replace_a_signed_deep_one() {
     let before = records(&world);
 
     for verify in [VERIFY, &format!("TALOSCONFIG= {VERIFY} --deep -i key.txt")] {
-        ok(&world.shell(verify));
+        world.run(verify).success();
         assert!(records(&world) == before, "{verify}");
     }
 }
@@ -122,12 +114,11 @@ fn a_weaker_good_result_does_not_replace_a_signed_deep_one() {
 #[test]
 fn a_broken_etcdutl_is_named() {
     let world = verified();
-    std::os::unix::fs::symlink(tool("etcd-3.5/etcd"), world.path("etcd")).unwrap();
+    world.run("ln -s $TOOLS/etcd-3.5/etcd etcd").success();
     let drill = format!("{VERIFY} --drill -i key.txt --etcd ./etcd");
 
     for script in ["exit 1", "exit 0"] {
         write_program(&world, "etcdutl", script);
-        check_blameless(&world, &drill, "etcdutl");
-        refused(&world.shell(&drill), 78, "--etcd");
+        check_blameless(&world, &drill, "etcdutl").refused(78, "--etcd");
     }
 }

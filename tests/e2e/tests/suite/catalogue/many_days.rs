@@ -1,61 +1,125 @@
-//! Simulates sixty days of a cluster: hourly backups, a daily verification and prune, and typical
-//! failures. At the end, the store must contain exactly the backups that the policy keeps.
+//! Simulates days of a cluster: regular backups, a daily verification and prune, and typical failures.
+//! After each prune, the store must contain exactly the backups that the policy keeps.
 //!
 //! Only the time is simulated, for the programs and for the store.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::SystemTime;
 
-use e2e::{ACCESS_KEY, BUCKET, SECRET_KEY, World, text};
+use e2e::prelude::*;
+use e2e::{ACCESS_KEY, Run, SECRET_KEY};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Timestamp, ToSpan};
 use s3_sim::{Effect, Fault, Operation, S3Sim};
 use talos_sim::Simulator;
 
-use crate::catalogue::prune::at;
-use crate::support::{IN_PARTS, code, ok, sample};
+use super::setup::denied;
+use crate::support::sample;
 
-const PLACE: &str = "s3://backups/prod";
-const SIZE: usize = 40_000;
-/// Large enough for a multipart upload.
-const LARGE: usize = 6 << 20;
+const SMALL: usize = 40_000;
+/// Two parts with `--low-memory`.
+const LARGE: usize = 5 << 20;
+/// One every three hours. More would only add backups that the next prune deletes.
+const BACKUPS_A_DAY: i64 = 8;
 const LOCK: SignedDuration = SignedDuration::from_hours(36);
-const POLICY: [&str; 8] = [
-    "--keep-hourly",
-    "24",
-    "--keep-daily",
-    "10",
-    "--keep-weekly",
-    "5",
-    "--keep-monthly",
-    "6",
-];
 
-/// Number of simulated days. `ETCDBACKUP_LIFE_DAYS` shortens the test.
-fn days() -> i64 {
-    let days = std::env::var("ETCDBACKUP_LIFE_DAYS").ok();
-    days.and_then(|days| days.parse().ok()).unwrap_or(60)
+/// January ends on the third day, and the week on the fourth. So in the end, each rule of the policy
+/// keeps a backup that no other rule keeps.
+#[test]
+fn the_store_has_exactly_the_backups_that_the_policy_keeps() {
+    let policy = Policy {
+        hourly: 8,
+        daily: 3,
+        weekly: 2,
+        monthly: 2,
+    };
+
+    live("2026-01-29T00:10:00Z", 7, policy);
+}
+
+#[test]
+#[ignore = "long: 480 backups"]
+fn after_sixty_days_the_store_has_exactly_the_backups_that_the_policy_keeps() {
+    let policy = Policy {
+        hourly: 8,
+        daily: 10,
+        weekly: 5,
+        monthly: 6,
+    };
+
+    live("2026-01-01T00:10:00Z", 60, policy);
+}
+
+fn live(start: &str, days: i64, policy: Policy) {
+    let start: Timestamp = start.parse().unwrap();
+    let mut life = Life::begin(policy);
+    let time_of = |run: i64| start + (run * 24 / BACKUPS_A_DAY).hours();
+    let runs = days * BACKUPS_A_DAY;
+
+    for run in 0..runs {
+        let now = time_of(run);
+        let day = run / BACKUPS_A_DAY;
+        life.back_up(run, now);
+
+        match run % BACKUPS_A_DAY {
+            1 => life.verify(now + 20.minutes()),
+            2 if day % 9 == 5 => life.fail_to_prune(now + 30.minutes()),
+            2 => life.prune(now + 30.minutes()),
+            _ => {}
+        }
+    }
+
+    let end = time_of(runs - 1) + 1.hour();
+    life.prune(end);
+
+    assert_eq!(life.troubles, BTreeSet::from(Trouble::ALL));
+    assert!(
+        life.ledger.has_locked(),
+        "no backup was kept by its lock alone"
+    );
+    assert!(life.stored().contains(&life.ledger.verified.unwrap()));
+    life.assert_no_leftovers();
+    life.at(
+        end,
+        "kubectl-etcdbackup list s3://backups/prod --max-age 2h",
+    )
+    .assert()
+    .success();
+    life.at(end, "kubectl-etcdbackup verify s3://backups/prod --all")
+        .assert()
+        .success();
+}
+
+/// Numbers of periods.
+#[derive(Clone, Copy)]
+struct Policy {
+    hourly: usize,
+    daily: usize,
+    weekly: usize,
+    monthly: usize,
 }
 
 /// The expected content of the store, calculated with a simple second implementation of the policy.
-#[derive(Default)]
 struct Ledger {
+    policy: Policy,
     present: BTreeSet<Timestamp>,
     verified: Option<Timestamp>,
 }
 
 impl Ledger {
-    /// The newest backup of each of the last `count` periods. The oldest backup is kept as well
-    /// while there are fewer periods.
-    fn of_periods(
-        &self,
-        count: usize,
-        period: impl Fn(&Timestamp) -> String,
-    ) -> BTreeSet<Timestamp> {
-        let mut newest: BTreeMap<String, Timestamp> = BTreeMap::new();
-        for time in &self.present {
-            newest.insert(period(time), *time);
-        }
+    /// The newest backup of each of the last `count` periods, which have the same text in `format`.
+    /// The oldest backup is kept as well while there are fewer periods.
+    fn of_periods(&self, count: usize, format: &str) -> BTreeSet<Timestamp> {
+        let newest: BTreeMap<String, Timestamp> = self
+            .present
+            .iter()
+            .map(|time| {
+                (
+                    time.to_zoned(TimeZone::UTC).strftime(format).to_string(),
+                    *time,
+                )
+            })
+            .collect();
+
         let mut kept: BTreeSet<Timestamp> = newest.values().rev().take(count).copied().collect();
         if newest.len() < count {
             kept.extend(self.present.first());
@@ -63,209 +127,209 @@ impl Ledger {
         kept
     }
 
-    fn prune(&mut self, now: Timestamp) {
-        let day = |time: &Timestamp| time.to_string()[..10].to_owned();
-        let week = |time: &Timestamp| {
-            let week = time.to_zoned(TimeZone::UTC).date().iso_week_date();
-            format!("{}-{:02}", week.year(), week.week())
-        };
-        let mut kept = self.of_periods(24, |time| time.to_string()[..13].to_owned());
-        kept.extend(self.of_periods(10, day));
-        kept.extend(self.of_periods(5, week));
-        kept.extend(self.of_periods(6, |time| time.to_string()[..7].to_owned()));
+    fn kept(&self) -> BTreeSet<Timestamp> {
+        let mut kept = self.of_periods(self.policy.hourly, "%F %H");
+        kept.extend(self.of_periods(self.policy.daily, "%F"));
+        kept.extend(self.of_periods(self.policy.weekly, "%G-%V"));
+        kept.extend(self.of_periods(self.policy.monthly, "%Y-%m"));
+
         match self.verified {
-            Some(verified) => drop(kept.insert(verified)),
+            Some(verified) => kept.extend([verified]),
             None => kept.extend(self.present.iter().rev().take(7)),
         }
+        kept
+    }
+
+    fn prune(&mut self, now: Timestamp) {
+        let kept = self.kept();
         self.present
             .retain(|time| kept.contains(time) || *time + LOCK >= now);
+    }
+
+    /// Whether the last prune has left a backup that no rule keeps.
+    fn has_locked(&self) -> bool {
+        !self.present.is_subset(&self.kept())
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Trouble {
+    DeniedBackup,
+    DeniedPart,
+    SlowDown,
+    LostAnswer,
+    NoDeletions,
+}
+
+impl Trouble {
+    const ALL: [Self; 5] = [
+        Self::DeniedBackup,
+        Self::DeniedPart,
+        Self::SlowDown,
+        Self::LostAnswer,
+        Self::NoDeletions,
+    ];
+
+    fn of_backup(run: i64) -> Option<Self> {
+        match run {
+            _ if run % 33 == 13 => Some(Self::DeniedBackup),
+            _ if run % 66 == 41 => Some(Self::DeniedPart),
+            _ if run % 17 == 6 => Some(Self::SlowDown),
+            _ if run % 20 == 10 => Some(Self::LostAnswer),
+            _ => None,
+        }
+    }
+
+    fn fault(self) -> Fault {
+        let unavailable = |code: &str| Effect::Status(503, code.to_owned());
+        match self {
+            Self::DeniedBackup => denied(Operation::PutObject).times(1),
+            Self::DeniedPart => denied(Operation::UploadPart).times(1),
+            Self::SlowDown => Fault::new(Operation::PutObject, unavailable("SlowDown")).times(1),
+            Self::LostAnswer => Fault::new(Operation::PutObject, Effect::LostAnswer).times(1),
+            Self::NoDeletions => {
+                Fault::new(Operation::DeleteObject, unavailable("ServiceUnavailable"))
+            }
+        }
     }
 }
 
 struct Life {
-    small: World,
+    /// Has the store and the key.
+    world: World,
+    /// Serves the snapshots that are stored in parts.
     large: World,
     ledger: Ledger,
-    failed: usize,
+    troubles: BTreeSet<Trouble>,
 }
 
 impl Life {
-    fn begin() -> Self {
+    fn begin(policy: Policy) -> Self {
         let s3 = S3Sim::builder()
             .lockable_bucket(BUCKET)
-            .credentials(ACCESS_KEY, SECRET_KEY)
-            .start();
-        let talos = Simulator::builder().snapshot_bytes(sample(SIZE));
+            .credentials(ACCESS_KEY, SECRET_KEY);
+        let talos = Simulator::builder().snapshot_bytes(sample(SMALL));
+
         Self {
-            small: World::of(talos.start().unwrap(), s3),
+            world: World::of(talos.start().unwrap(), s3.start()),
             large: World::serving(sample(LARGE)),
-            ledger: Ledger::default(),
-            failed: 0,
+            ledger: Ledger {
+                policy,
+                present: BTreeSet::new(),
+                verified: None,
+            },
+            troubles: BTreeSet::new(),
         }
     }
 
-    /// Injects the failure of this hour, if any. Returns whether the backup should succeed.
-    fn trouble(&self, hour: i64) -> bool {
-        let fault = |operation, effect: Effect| {
-            self.small.s3.inject(Fault::new(operation, effect).times(1));
-        };
-        let refuse = || Effect::Status(403, "AccessDenied".to_owned());
-        match hour {
-            hour if hour % 97 == 41 => fault(Operation::PutObject, refuse()),
-            hour if hour % 200 == 125 => fault(Operation::UploadPart, refuse()),
-            hour if hour % 53 == 20 => {
-                fault(
-                    Operation::PutObject,
-                    Effect::Status(503, "SlowDown".to_owned()),
-                );
-                return true;
-            }
-            hour if hour % 61 == 30 => {
-                fault(Operation::PutObject, Effect::LostAnswer);
-                return true;
-            }
-            _ => return true,
-        }
-        false
+    /// Sets the clocks of the store and of a command.
+    fn at(&self, now: Timestamp, command: &str) -> Run {
+        self.world.s3.set_clock(now.into());
+        self.world
+            .script(&format!("ETCDBACKUP_TEST_CLOCK={now} {command}"))
     }
 
-    fn back_up(&mut self, hour: i64, now: Timestamp) {
-        let survives = self.trouble(hour);
-        let in_parts = hour % 50 == 25;
-        let world = if in_parts { &self.large } else { &self.small };
-        let arguments = [
-            "now",
-            "--direct",
-            PLACE,
-            "-R",
-            "recipients.txt",
-            "--cluster-name",
-            "prod",
-        ];
-        let mut command = at(world, &now.to_string(), &arguments);
-        command
-            .args(["--lock-for", "36h", "--lock-mode", "compliance"])
-            .env("AWS_ENDPOINT_URL_S3", self.small.s3.endpoint());
-        if in_parts {
-            // Encrypt for the key of the other world as well, so that one key opens all backups.
-            command
-                .args(IN_PARTS)
-                .env("ETCDBACKUP_LOW_MEMORY", "true")
-                .arg("-R")
-                .arg(self.small.path("recipients.txt"));
+    fn run_with(&mut self, trouble: Option<Trouble>, command: &mut Run) -> Assert {
+        if let Some(trouble) = trouble {
+            self.world.s3.inject(trouble.fault());
+            self.troubles.insert(trouble);
         }
-        let backup = command.output().unwrap();
-        assert_eq!(
-            code(&backup) == 0,
-            survives,
-            "{now}: {}",
-            text(&backup.stderr)
+
+        let result = command.assert();
+        self.world.s3.clear_faults();
+        self.world.s3.clear_requests();
+        result
+    }
+
+    fn back_up(&mut self, run: i64, now: Timestamp) {
+        let mut command = self.at(
+            now,
+            "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt \
+             --cluster-name prod --lock-for 36h --lock-mode compliance",
         );
-        self.small.s3.clear_faults();
-        if survives {
-            self.ledger.present.insert(now);
+        // This includes every run with `Trouble::DeniedPart`.
+        if run % 22 == 19 {
+            command
+                .env("TALOSCONFIG", self.large.path("talosconfig"))
+                .env("ETCDBACKUP_COMPRESS", "none")
+                .env("ETCDBACKUP_LOW_MEMORY", "true");
+        }
+
+        let trouble = Trouble::of_backup(run);
+        let backup = self.run_with(trouble, &mut command);
+
+        if matches!(trouble, Some(Trouble::DeniedBackup | Trouble::DeniedPart)) {
+            backup.failure().stderr(contains("AccessDenied"));
         } else {
-            self.failed += 1;
+            backup.success();
+            self.ledger.present.insert(now);
         }
     }
 
     fn verify(&mut self, now: Timestamp) {
-        self.small.s3.set_clock(SystemTime::from(now));
-        let arguments = ["verify", PLACE];
-        ok(&at(&self.small, &now.to_string(), &arguments)
-            .output()
-            .unwrap());
+        self.at(now, "kubectl-etcdbackup verify s3://backups/prod")
+            .assert()
+            .success();
+
         self.ledger.verified = self.ledger.present.last().copied();
     }
 
-    /// Deletes old backups. If `broken`, the store refuses all deletions, and the next run has to
-    /// catch up.
-    fn prune(&mut self, now: Timestamp, broken: bool) {
-        self.small.s3.set_clock(SystemTime::from(now));
-        if broken {
-            let refuse = Effect::Status(503, "ServiceUnavailable".to_owned());
-            self.small
-                .s3
-                .inject(Fault::new(Operation::DeleteObject, refuse));
-        }
-        let delete = ["prune", PLACE, "--delete", "--allow-no-keep-within"];
-        let arguments = [&delete[..], &POLICY].concat();
-        let mut command = at(&self.small, &now.to_string(), &arguments);
-        let pruned = command.env("AWS_MAX_ATTEMPTS", "1").output().unwrap();
-        self.small.s3.clear_faults();
-        let mut after = Ledger {
-            present: self.ledger.present.clone(),
-            verified: self.ledger.verified,
-        };
-        after.prune(now);
-        match (broken, after.present == self.ledger.present) {
-            (false, _) => ok(&pruned),
-            (true, false) => assert_eq!(code(&pruned), 69, "{now}: {}", text(&pruned.stderr)),
-            // All deletable backups are locked. The program fails only if it tries to delete one.
-            (true, true) => assert!([0, 69].contains(&code(&pruned)), "{now}"),
-        }
-        if code(&pruned) == 0 {
-            self.ledger = after;
-        }
+    fn prune_command(&self, now: Timestamp) -> Run {
+        let Policy {
+            hourly,
+            daily,
+            weekly,
+            monthly,
+        } = self.ledger.policy;
+        let command = format!(
+            "AWS_MAX_ATTEMPTS=1 kubectl-etcdbackup prune s3://backups/prod --delete \
+             --allow-no-keep-within --keep-hourly {hourly} --keep-daily {daily} \
+             --keep-weekly {weekly} --keep-monthly {monthly}"
+        );
+        self.at(now, &command)
+    }
+
+    fn prune(&mut self, now: Timestamp) {
+        self.prune_command(now).assert().success();
+
+        self.ledger.prune(now);
+        assert_eq!(self.stored(), self.ledger.present, "{now}");
+    }
+
+    /// The store refuses all deletions, so the next run has to catch up.
+    fn fail_to_prune(&mut self, now: Timestamp) {
+        let mut command = self.prune_command(now);
+        self.run_with(Some(Trouble::NoDeletions), &mut command)
+            .code(69);
+
+        assert_eq!(self.stored(), self.ledger.present, "{now}");
     }
 
     fn stored(&self) -> BTreeSet<Timestamp> {
-        let keys = self.small.s3.keys(BUCKET, "prod");
         let time = |key: &String| -> Timestamp {
             let name = key.strip_prefix("prod/prod-").unwrap();
             name.split(".snap").next().unwrap().parse().unwrap()
         };
-        keys.iter().map(time).collect()
+        self.world
+            .s3
+            .keys(BUCKET, "prod")
+            .iter()
+            .map(time)
+            .collect()
     }
-}
 
-#[test]
-fn the_store_has_exactly_the_backups_that_the_policy_keeps() {
-    let mut life = Life::begin();
-    let first: Timestamp = "2026-01-01T00:10:00Z".parse().unwrap();
-    let days = days();
-    for hour in 0..days * 24 {
-        let now = first + SignedDuration::from_hours(hour);
-        life.small.s3.set_clock(SystemTime::from(now));
-        life.back_up(hour, now);
-        match hour % 24 {
-            3 => life.verify(now + SignedDuration::from_mins(20)),
-            4 => {
-                let last = hour / 24 == days - 1;
-                life.prune(
-                    now + SignedDuration::from_mins(30),
-                    !last && hour / 24 % 9 == 5,
-                );
-                assert_eq!(life.stored(), life.ledger.present, "{now}");
-            }
-            _ => {}
+    /// No old versions, delete markers, orphaned manifests or records, or open uploads remain.
+    fn assert_no_leftovers(&self) {
+        let s3 = &self.world.s3;
+        assert_eq!(s3.all_keys_ever(BUCKET), s3.all_keys(BUCKET));
+        assert_eq!(
+            s3.keys(BUCKET, "prod/.manifest").len(),
+            self.ledger.present.len()
+        );
+        for record in s3.keys(BUCKET, "prod/.verified") {
+            let backup = record.replace("/.verified/", "/").replace(".json", "");
+            assert!(s3.object(BUCKET, &backup).is_some(), "{record}");
         }
+        assert!(s3.uploads(BUCKET).is_empty(), "{:?}", s3.uploads(BUCKET));
     }
-    let now = first + SignedDuration::from_hours(days * 24);
-    life.small.s3.set_clock(SystemTime::from(now));
-    life.prune(now, false);
-    assert_eq!(life.stored(), life.ledger.present);
-    assert!(life.failed > 0 || days < 5, "no failures were simulated");
-    let s3 = &life.small.s3;
-    // No old versions, delete markers, orphaned manifests or records, or open uploads remain.
-    assert_eq!(s3.all_keys_ever(BUCKET), s3.all_keys(BUCKET));
-    assert_eq!(
-        s3.keys(BUCKET, "prod/.manifest").len(),
-        life.ledger.present.len()
-    );
-    for record in s3.keys(BUCKET, "prod/.verified") {
-        let object = record.replace("/.verified/", "/").replace(".json", "");
-        assert!(s3.object(BUCKET, &object).is_some(), "{record}");
-    }
-    assert!(s3.uploads(BUCKET).is_empty(), "{:?}", s3.uploads(BUCKET));
-    assert!(life.stored().contains(&life.ledger.verified.unwrap()));
-    let list = at(
-        &life.small,
-        &now.to_string(),
-        &["list", PLACE, "--max-age", "2h"],
-    )
-    .output();
-    ok(&list.unwrap());
-    let all = at(&life.small, &now.to_string(), &["verify", PLACE, "--all"]).output();
-    ok(&all.unwrap());
 }

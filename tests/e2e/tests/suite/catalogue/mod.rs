@@ -2,13 +2,15 @@
 
 mod copy;
 mod foreign;
-pub(crate) mod freshness;
+mod freshness;
 mod good_backups;
 mod list;
 mod local_problems;
 mod many_days;
-pub(crate) mod prune;
+mod prune;
 mod pull;
+mod recipients;
+pub(crate) mod setup;
 pub(crate) mod status;
 mod verdicts;
 mod verify;

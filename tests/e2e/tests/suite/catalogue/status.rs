@@ -1,267 +1,314 @@
 //! `status`: the health of backups, from the cluster, the store or both.
 
 use e2e::golden::{compare, filtered, replaced};
-use e2e::{ACCESS_KEY, BUCKET, SECRET_KEY, World, text};
-use s3_sim::{Effect, Fault, Operation, Policy};
-use serde_json::Value;
+use e2e::prelude::*;
+use e2e::{ACCESS_KEY, SECRET_KEY};
+use jiff::{Timestamp, ToSpan};
+use s3_sim::{Operation, Policy};
+use serde_json::{Value, json};
 
+use super::setup::{TWO_PARTS, denied, one_line, small_cluster, write_talosconfig};
 use crate::backup::in_cluster::{Cluster, empty, installed, installed_around};
-use crate::support::{IN_PARTS, backed_up, code, ok, refused};
+use crate::support::sample;
 
-fn json(cluster: &Cluster, arguments: &[&str]) -> (i32, Value) {
-    let run = cluster.run(&[&["status", "-o", "json"], arguments].concat());
-    let code = code(&run);
-    (code, serde_json::from_slice(&run.stdout).unwrap())
-}
-
-/// Removes line breaks, which depend on the length of names.
-fn one_line(shown: &[u8]) -> String {
-    let text = text(shown);
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
+/// Namespace and name of the CronJob and of its ConfigMap.
+const INSTALLED: (&str, &str) = ("etcdbackup", "etcdbackup");
 
 /// Replaces everything that differs between runs.
-fn screen(cluster: &Cluster, shown: &str) -> String {
-    let text = filtered(&cluster.world, shown);
-    let text = replaced(&text, r"\b\d+\.\ds\b", "$$TOOK");
-    let text = replaced(&text, r"\b\d+(s|m|h|d)(\d+(m|h))?\b", "$$AGE");
-    let text = replaced(&text, r"\d+\.\d [KMG]iB", "$$SIZE");
-    let text = replaced(&text, r"age:[0-9a-f]{16}", "$$RECIPIENT");
-    let text = replaced(&text, r"127\.\d+\.\d+\.\d+:6443", "$$API");
-    // Column widths depend on the replaced values.
-    replaced(&text, r" {2,}", "  ")
+fn screen(world: &World, status: &Assert) -> String {
+    [
+        (r"\b\d+\.\ds\b", "$$TOOK"),
+        (r"\b\d+(s|m|h|d)(\d+(m|h))?\b", "$$AGE"),
+        (r"\d+\.\d [KMG]iB", "$$SIZE"),
+        (r"age:[0-9a-f]{16}", "$$RECIPIENT"),
+        (r"127\.\d+\.\d+\.\d+:6443", "$$API"),
+        // Column widths depend on the replaced values.
+        (r" {2,}", "  "),
+    ]
+    .into_iter()
+    .fold(
+        filtered(world, &status.stdout_text()),
+        |text, (pattern, with)| replaced(&text, pattern, with),
+    )
 }
 
-/// Creates a cluster with a backup that was decrypted and verified.
+/// Sets the clock of the command that follows.
+fn hours_later(hours: i64) -> String {
+    format!("ETCDBACKUP_TEST_CLOCK={}", Timestamp::now() + hours.hours())
+}
+
+/// Creates a cluster with a real etcd, and a backup that was decrypted and verified.
 pub(crate) fn verified() -> Cluster {
-    let cluster = installed_around(World::with_etcd());
-    ok(&cluster.run(&["now", "-q"]));
-    verify(&cluster, "os:reader");
+    verified_around(World::with_etcd())
+}
+
+fn verified_around(world: World) -> Cluster {
+    let cluster = installed_around(world);
+    cluster.world.run("kubectl-etcdbackup now -q").success();
+    verify_as(&cluster.world, "os:reader");
     cluster
 }
 
-/// Verifies the newest backup with an identity that has this role.
-fn verify(cluster: &Cluster, role: &str) {
-    let talosconfig = cluster.world.talos.talosconfig(&[role]).unwrap();
-    talosconfig.write(&cluster.world.path("verifier")).unwrap();
-    let verify = ["verify", "s3://backups/prod", "--deep", "-i", "key.txt"];
-    ok(&cluster.run(&[&verify[..], &["--talosconfig", "verifier"]].concat()));
+fn verify_as(world: &World, role: &str) {
+    write_talosconfig(world, "verifier", role);
+    world
+        .run("kubectl-etcdbackup verify s3://backups/prod --deep -i key.txt --talosconfig verifier")
+        .success();
 }
 
 /// Somebody who controls the pod could forge such a result.
 #[test]
 fn a_verification_that_the_pod_signed_does_not_count() {
-    let cluster = installed_around(World::with_etcd());
-    ok(&cluster.run(&["now", "-q"]));
-    verify(&cluster, "os:etcd:backup");
-    let (code, found) = json(&cluster, &[]);
-    assert_eq!(code, 1);
-    assert!(found["destinations"][0]["verified"].is_null(), "{found}");
-    verify(&cluster, "os:reader");
-    assert_eq!(json(&cluster, &[]).0, 0);
+    let cluster = installed_around(small_cluster());
+    let world = &cluster.world;
+    world.run("kubectl-etcdbackup now -q").success();
+
+    verify_as(world, "os:etcd:backup");
+    let status = world
+        .run("kubectl-etcdbackup status -o json")
+        .code(1)
+        .json();
+    assert!(status["destinations"][0]["verified"].is_null(), "{status}");
+
+    verify_as(world, "os:reader");
+    world.run("kubectl-etcdbackup status -o json").success();
 }
 
 #[test]
 fn after_a_backup_and_its_verification_everything_is_fresh() {
-    let cluster = verified();
-    let run = cluster.run(&["status"]);
-    ok(&run);
-    compare("status/fresh.txt", &screen(&cluster, &text(&run.stdout)));
-    let (code, found) = json(&cluster, &[]);
-    assert_eq!(code, 0);
-    assert_eq!(found["schedule"]["intervalSeconds"], 3600);
-    assert_eq!(found["runs"][0]["state"], "succeeded");
-    assert_eq!(found["runs"][0]["report"]["receipt"]["cluster"], "prod");
-    let place = &found["destinations"][0];
-    assert_eq!(place["destination"], "s3://backups/prod");
-    assert_eq!(
-        (&place["snapshots"], &place["verified"]["verdict"]),
-        (&1.into(), &"good".into())
-    );
-    assert!(place["drilled"].is_null());
-    assert_eq!(place["newest"]["encrypted"], true);
+    let cluster = verified_around(small_cluster());
+    let world = &cluster.world;
+
+    let status = world.run("kubectl-etcdbackup status").success();
+    compare("status/fresh.txt", &screen(world, &status));
+
+    let status = world
+        .run("kubectl-etcdbackup status -o json")
+        .success()
+        .json();
+    assert_eq!(status["schedule"]["intervalSeconds"], 3600);
+    assert_eq!(status["runs"][0]["state"], "succeeded");
+    assert_eq!(status["runs"][0]["report"]["receipt"]["cluster"], "prod");
+
+    let destination = &status["destinations"][0];
+    assert_eq!(destination["destination"], "s3://backups/prod");
+    assert_eq!(destination["snapshots"], 1);
+    assert_eq!(destination["verified"]["verdict"], "good");
+    assert!(destination["drilled"].is_null());
+    assert_eq!(destination["newest"]["encrypted"], true);
 }
 
 #[test]
 fn a_missing_backup_is_stale_and_the_failed_run_is_shown() {
     let cluster = installed();
-    let wrong =
-        |one: &mut Value| one["data"]["ETCDBACKUP_DESTINATION"] = "s3://nobodys/prod".into();
-    let settings = ("etcdbackup", "etcdbackup");
+    let world = &cluster.world;
+    let misdirect = |settings: &mut Value| {
+        settings["data"]["ETCDBACKUP_DESTINATION"] = "s3://nobodys/prod".into();
+    };
     cluster
         .kubernetes
-        .edit("configmaps", settings, wrong)
+        .edit("configmaps", INSTALLED, misdirect)
         .unwrap();
-    assert_eq!(code(&cluster.run(&["now", "-q"])), 78);
-    let run = cluster.run(&["status", "s3://backups/prod"]);
-    assert_eq!(code(&run), 1);
-    let shown = one_line(&run.stdout);
-    assert!(
-        shown.contains("warning: the last run failed: PutObject of `s3://nobodys/"),
-        "{shown}"
-    );
-    assert!(
-        shown.starts_with("stale: s3://backups/prod: there is no good backup hint: check the bucket and the prefix. If they are correct, run a backup"),
-        "{shown}"
-    );
-    assert!(text(&run.stdout).ends_with("\nSTALE\n"), "{shown}");
+    world.run("kubectl-etcdbackup now -q").code(78);
+
+    let status = world
+        .run("kubectl-etcdbackup status s3://backups/prod")
+        .code(1)
+        .stdout(ends_with("\nSTALE\n"));
+
+    let shown = one_line(&status.stdout_text());
+    let failed_run = "warning: the last run failed: PutObject of `s3://nobodys/";
+    assert!(shown.contains(failed_run), "{shown}");
+    let stale = "stale: s3://backups/prod: there is no good backup hint: check the bucket and the \
+                 prefix. If they are correct, run a backup";
+    assert!(shown.starts_with(stale), "{shown}");
 }
 
 #[test]
 fn the_store_is_shown_without_a_cluster_and_the_cluster_without_a_store() {
-    let cluster = verified();
-    let config = cluster.world.path(".kube/config");
-    std::fs::remove_file(&config).unwrap();
-    let run = cluster.run(&["status", "s3://backups/prod", "--max-age", "1h"]);
-    ok(&run);
-    let shown = one_line(&run.stdout);
-    assert!(
-        shown.contains("not checked: Kubernetes cluster: no kubeconfig") && shown.contains("FRESH"),
-        "{shown}"
-    );
-    // Without a schedule, a backup may be a day old.
-    let status = |hours| {
-        let later = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(hours);
-        let mut status = cluster.command(&["status", "s3://backups/prod"]);
-        status.env("ETCDBACKUP_TEST_CLOCK", later.to_string());
-        code(&status.output().unwrap())
-    };
-    assert_eq!((status(23), status(25)), (0, 1));
-    let nothing = cluster.run(&["status"]);
-    refused(&nothing, 78, "no kubeconfig");
-    refused(
-        &nothing,
-        78,
-        "kubectl etcdbackup status s3://BUCKET/PREFIX`",
-    );
-    let other = installed();
-    let mut blind = other.command(&["status"]);
-    let run = blind
-        .env("AWS_SECRET_ACCESS_KEY", "wrong")
-        .output()
-        .unwrap();
-    assert_eq!(code(&run), 69);
-    let shown = one_line(&run.stdout);
+    let cluster = verified_around(small_cluster());
+    let world = &cluster.world;
+    let status = "kubectl-etcdbackup status s3://backups/prod";
+
+    let without_store = world
+        .run("AWS_SECRET_ACCESS_KEY=wrong kubectl-etcdbackup status")
+        .code(69);
+    let shown = one_line(&without_store.stdout_text());
     assert!(shown.contains("Next run: in "), "{shown}");
     assert!(
         shown.contains("not checked: s3://backups/prod: ListObjectsV2"),
         "{shown}"
     );
+
+    std::fs::remove_file(world.path(".kube/config")).unwrap();
+    let without_cluster = world
+        .run(&format!("{status} --max-age 1h"))
+        .success()
+        .stdout(contains("FRESH"));
+    let shown = one_line(&without_cluster.stdout_text());
+    assert!(
+        shown.contains("not checked: Kubernetes cluster: no kubeconfig"),
+        "{shown}"
+    );
+
+    // Without a schedule, a backup may be a day old.
+    world
+        .run(&format!("{} {status}", hours_later(23)))
+        .success();
+    world.run(&format!("{} {status}", hours_later(25))).code(1);
+
+    world
+        .run("kubectl-etcdbackup status")
+        .refused(78, "no kubeconfig")
+        .stderr(contains("kubectl etcdbackup status s3://BUCKET/PREFIX`"));
 }
 
 #[test]
 fn an_old_backup_and_a_suspended_cron_job_are_shown() {
     let cluster = installed();
-    ok(&cluster.run(&["now", "-q"]));
-    let suspended = |one: &mut Value| one["spec"]["suspend"] = true.into();
-    let cron_job = ("etcdbackup", "etcdbackup");
+    let world = &cluster.world;
+    world.run("kubectl-etcdbackup now -q").success();
+    let suspend = |cron_job: &mut Value| cron_job["spec"]["suspend"] = true.into();
     cluster
         .kubernetes
-        .edit("cronjobs.batch", cron_job, suspended)
+        .edit("cronjobs.batch", INSTALLED, suspend)
         .unwrap();
-    std::thread::sleep(std::time::Duration::from_millis(1100));
-    let (code, found) = json(&cluster, &["--max-age", "0s"]);
-    assert_eq!(code, 1);
+
+    let status = world
+        .run(&format!(
+            "{} kubectl-etcdbackup status --max-age 0s -o json",
+            hours_later(1)
+        ))
+        .code(1)
+        .json();
+
     assert!(
-        found["stale"][0]
+        status["stale"][0]
             .as_str()
             .unwrap()
             .contains("old, more than 0s")
     );
-    assert!(found["warnings"].to_string().contains("is suspended"));
-    assert!(found["schedule"]["nextRun"].is_null());
-    let none = empty();
-    let (code, found) = json(&none, &["s3://backups/prod"]);
-    assert_eq!(code, 1);
+    assert!(status["warnings"].to_string().contains("is suspended"));
+    assert!(status["schedule"]["nextRun"].is_null());
+}
+
+#[test]
+fn a_missing_cron_job_is_shown() {
+    let cluster = empty();
+
+    let status = cluster
+        .world
+        .run("kubectl-etcdbackup status s3://backups/prod -o json")
+        .code(1)
+        .json();
+
     assert!(
-        found["unseen"]
+        status["unseen"]
             .to_string()
             .contains("there is no backup CronJob")
     );
 }
 
 /// Creates a cluster with a backup and an unfinished upload of a failed run.
-fn left_over() -> Cluster {
-    let cluster = installed_around(World::serving(crate::support::sample(12 << 20)));
-    ok(&cluster.run(&["now", "-q"]));
-    let s3 = &cluster.world.s3;
-    let denied = || Effect::Status(403, "AccessDenied".to_owned());
-    s3.inject(Fault::new(Operation::UploadPart, denied()));
-    s3.inject(Fault::new(Operation::AbortMultipartUpload, denied()).times(20));
-    let broken = backed_up(&cluster.world, &["s3://backups/prod"], &IN_PARTS);
-    assert_ne!(code(&broken), 0);
-    s3.clear_faults();
-    assert_eq!(s3.uploads(BUCKET).len(), 1);
+fn with_unfinished_upload() -> Cluster {
+    let cluster = installed_around(World::serving(sample(TWO_PARTS)));
+    let world = &cluster.world;
+    world.run("kubectl-etcdbackup now -q").success();
+
+    world.s3.inject(denied(Operation::UploadPart));
+    world
+        .s3
+        .inject(denied(Operation::AbortMultipartUpload).times(20));
+    world
+        .run("kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --compress none")
+        .failure();
+    world.s3.clear_faults();
+
+    assert_eq!(world.s3.uploads(BUCKET).len(), 1);
     cluster
 }
 
 #[test]
 fn an_unfinished_upload_is_shown_with_the_rule_that_removes_it() {
-    let cluster = left_over();
-    let upload = cluster.world.s3.uploads(BUCKET).remove(0);
-    let (_, found) = json(&cluster, &[]);
-    let place = &found["destinations"][0];
-    let told = &place["openUploads"][0];
-    assert_eq!(told["key"], upload.key.as_str());
-    assert_eq!(told["uploadId"], upload.id.as_str());
-    assert!(told["ageSeconds"].as_i64().unwrap() < 300, "{told}");
+    let started = Timestamp::now();
+    let cluster = with_unfinished_upload();
+    let world = &cluster.world;
+    let upload = world.s3.uploads(BUCKET).remove(0);
+
+    let status = world.run("kubectl-etcdbackup status -o json").json();
+
+    let destination = &status["destinations"][0];
+    let shown = &destination["openUploads"][0];
+    assert_eq!(shown["key"], upload.key.as_str());
+    assert_eq!(shown["uploadId"], upload.id.as_str());
+    let longest = Timestamp::now().as_second() - started.as_second();
+    assert!(shown["ageSeconds"].as_i64().unwrap() <= longest, "{shown}");
     assert_eq!(
-        place["lifecycleRule"].to_string(),
-        r#"{"AbortIncompleteMultipartUpload":{"DaysAfterInitiation":1},"Filter":{"Prefix":"prod/"},"ID":"etcdbackup-open-uploads","Status":"Enabled"}"#
+        destination["lifecycleRule"],
+        json!({
+            "AbortIncompleteMultipartUpload": {"DaysAfterInitiation": 1},
+            "Filter": {"Prefix": "prod/"},
+            "ID": "etcdbackup-open-uploads",
+            "Status": "Enabled",
+        })
     );
+
     // A young upload may belong to a running backup.
-    assert!(!found["notes"].to_string().contains("unfinished upload"));
-    let young = text(&cluster.run(&["status"]).stdout);
-    assert!(!young.contains("upload"), "{young}");
-    let later = jiff::Timestamp::now() + jiff::SignedDuration::from_hours(75);
-    let mut command = cluster.command(&["status", "--max-age", "7d"]);
-    let run = command
-        .env("ETCDBACKUP_TEST_CLOCK", later.to_string())
-        .output()
-        .unwrap();
-    assert_eq!(code(&run), 1, "the backup was never verified");
-    let shown = text(&run.stdout);
-    assert!(shown.contains("1 unfinished upload"), "{shown}");
-    compare("status/left-over.txt", &screen(&cluster, &shown));
+    assert!(!status["notes"].to_string().contains("unfinished upload"));
+    world
+        .run("kubectl-etcdbackup status")
+        .stdout(contains("upload").not());
+
+    // It fails because the backup was never verified.
+    let status = world
+        .run(&format!(
+            "{} kubectl-etcdbackup status --max-age 7d",
+            hours_later(75)
+        ))
+        .code(1)
+        .stdout(contains("1 unfinished upload"));
+    compare("status/left-over.txt", &screen(world, &status));
 }
 
 #[test]
 fn uploads_that_cannot_be_listed_do_not_hide_the_rest() {
-    let cluster = left_over();
-    let reading = Policy::read_only();
-    let s3 = &cluster.world.s3;
-    s3.allow(ACCESS_KEY, SECRET_KEY, reading);
-    let (_, found) = json(&cluster, &[]);
-    assert_eq!(found["stale"], serde_json::json!([]));
-    let place = &found["destinations"][0];
-    assert!(place["openUploads"].is_null() && place["lifecycleRule"].is_null());
-    let unseen = found["unseen"].to_string();
+    let cluster = with_unfinished_upload();
+    let world = &cluster.world;
+    world.s3.allow(ACCESS_KEY, SECRET_KEY, Policy::read_only());
+
+    let status = world.run("kubectl-etcdbackup status -o json").json();
+
+    assert_eq!(status["stale"], json!([]));
+    let destination = &status["destinations"][0];
+    assert!(destination["openUploads"].is_null() && destination["lifecycleRule"].is_null());
+    assert_eq!(destination["snapshots"], 1);
+    let unseen = status["unseen"].to_string();
     assert!(
         unseen.contains("s3://backups/prod: open uploads: ListMultipartUploads"),
         "{unseen}"
     );
-    assert_eq!(place["snapshots"], 1);
 }
 
 #[test]
 fn missing_machine_configs_are_noted() {
-    let cluster = verified();
+    let cluster = verified_around(small_cluster());
+    let world = &cluster.world;
     let missing = "note: s3://backups/prod: no machine configs are saved";
-    let status = || {
-        let run = cluster.run(&["status"]);
-        ok(&run);
-        text(&run.stdout)
-    };
-    let put = |cluster_name: &str| {
+    let save_config_of = |cluster_name: &str| {
         let name = "cp-1_10.0.0.1-2026-01-01T00:00:00.000Z-0123456789abcdef";
         let key = format!("prod/.configs/{cluster_name}/{name}.yaml");
-        cluster.world.s3.put(BUCKET, &key, b"x");
+        world.s3.put(BUCKET, &key, b"x");
     };
-    put("other");
-    let shown = status();
-    assert!(shown.contains(missing), "{shown}");
-    assert!(shown.ends_with("\nFRESH\n"), "{shown}");
-    put("prod");
-    let shown = status();
-    assert!(!shown.contains(missing), "{shown}");
+
+    save_config_of("other");
+    world
+        .run("kubectl-etcdbackup status")
+        .success()
+        .stdout(contains(missing).and(ends_with("\nFRESH\n")));
+
+    save_config_of("prod");
+    world
+        .run("kubectl-etcdbackup status")
+        .success()
+        .stdout(contains(missing).not());
 }

@@ -6,11 +6,11 @@ use e2e::etcd::Etcd;
 use e2e::prelude::*;
 use s3_sim::{Effect, Fault, Operation};
 
-use crate::catalogue::freshness::{administered, back_up, flip_a_bit};
+use super::setup::{administered, back_up, flip_a_bit};
 
 /// Stores a backup with a signed failure, and returns its key.
 fn store_failed_backup(world: &World) -> String {
-    let key = back_up(world, "prod");
+    let key = back_up(world);
     flip_a_bit(world, &key);
     world
         .run("kubectl-etcdbackup verify s3://backups/prod")
@@ -47,7 +47,7 @@ fn a_signed_failure_outlasts_results_that_the_cluster_did_not_sign() {
 #[test]
 fn a_backup_from_an_unknown_ca_is_not_fresh() {
     let world = administered();
-    back_up(&world, "prod");
+    back_up(&world);
     write_other_talosconfig(&world);
 
     world
@@ -66,8 +66,8 @@ fn a_backup_from_an_unknown_ca_is_not_fresh() {
 #[test]
 fn a_damaged_age_header_is_not_blamed_on_the_key() {
     let world = administered();
-    let older = back_up(&world, "prod");
-    let key = back_up(&world, "prod");
+    let older = back_up(&world);
+    let key = back_up(&world);
     let mut bytes = world.s3.object(BUCKET, &key).unwrap();
     // This byte is in the wrapped file key. The header is refused long before so much is downloaded.
     bytes[90] = if bytes[90] == b'A' { b'B' } else { b'A' };
@@ -90,7 +90,7 @@ fn a_damaged_age_header_is_not_blamed_on_the_key() {
 #[test]
 fn a_drill_ignores_the_variables_of_another_etcd() {
     let world = administered();
-    back_up(&world, "prod");
+    back_up(&world);
 
     world
         .run("ETCD_NAME=other kubectl-etcdbackup verify s3://backups/prod --drill -i key.txt --etcd $TOOLS/etcd-3.5/etcd")
@@ -147,7 +147,7 @@ fn a_recipient_is_never_taken_for_the_comment_of_an_ssh_key() {
 #[test]
 fn an_identity_that_fails_does_not_hide_the_next_one() {
     let world = administered();
-    back_up(&world, "prod");
+    back_up(&world);
     fs::write(world.path("token.txt"), "AGE-PLUGIN-STUB-1QQQQQQQQ2MKHFY").unwrap();
     world.run("ln -s /bin/false age-plugin-stub").success();
 
@@ -159,7 +159,7 @@ fn an_identity_that_fails_does_not_hide_the_next_one() {
 #[test]
 fn a_failed_backup_is_not_copied_but_can_be_pulled() {
     let world = administered();
-    let key = back_up(&world, "prod");
+    let key = back_up(&world);
     let intact = world.s3.object(BUCKET, &key).unwrap();
     flip_a_bit(&world, &key);
     world
@@ -200,7 +200,12 @@ fn the_hints_of_status_fit_the_reason_why_there_is_no_good_backup() {
         .code(1)
         .stdout(contains("other clusters: prod").and(contains("now --direct").not()));
 
-    back_up(&world, "stage");
+    world
+        .run(
+            "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt \
+             --cluster-name stage",
+        )
+        .success();
     world
         .run("kubectl-etcdbackup status s3://backups/prod --max-age 90m")
         .code(1)

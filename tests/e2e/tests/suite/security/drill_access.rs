@@ -1,136 +1,137 @@
 //! During a drill, other users of the machine must not reach the restored etcd. It contains every
 //! Secret of the cluster.
 
-use std::fs::Permissions;
-use std::os::unix::fs::{PermissionsExt, symlink};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
-use std::time::{Duration, Instant};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 
-use e2e::{World, text, tool};
-use rustix::process::{Pid, Signal, kill_process};
+use e2e::prelude::*;
+use rustix::process::Signal;
 
-use crate::support::ok;
+use crate::catalogue::setup::{wait_until, with_one_etcd, write_program};
 
-/// Limit for each wait, far above what a slow machine needs.
-const PATIENCE: Duration = Duration::from_secs(60);
-
-/// Access to the etcd of a drill.
-struct Seen {
-    /// Lines of `/proc/net/tcp` and `/proc/net/unix`, one for each listener.
-    listeners: Vec<String>,
-    /// Permissions of the drill's directory.
-    mode: u32,
+/// A file in `/proc/PID/net`.
+struct SocketTable {
+    name: &'static str,
+    /// What the fourth column has for a listener.
+    listening: &'static str,
+    inode_column: usize,
 }
 
-/// Creates a directory with etcd's tools. Its `etcd` pauses the drill that starts it.
-fn pausing_etcd(etcd: &Path, folder: &Path) -> PathBuf {
-    std::fs::create_dir(folder).unwrap();
-    for tool in std::fs::read_dir(etcd.parent().unwrap()).unwrap() {
-        let tool = tool.unwrap();
-        symlink(tool.path(), folder.join(tool.file_name())).unwrap();
-    }
-    let paused = folder.join("etcd");
-    std::fs::remove_file(&paused).unwrap();
-    let script = format!(
-        "#!/bin/sh\n[ \"$1\" = --version ] || kill -STOP $PPID\nexec {} \"$@\"\n",
-        etcd.display()
-    );
-    std::fs::write(&paused, script).unwrap();
-    std::fs::set_permissions(&paused, Permissions::from_mode(0o755)).unwrap();
-    paused
-}
-
-/// Runs a drill in `spool`, and looks at its etcd while the drill is paused.
-fn watch_drill(world: &World, etcd: &Path, spool: &Path) -> Seen {
-    std::fs::create_dir_all(spool).unwrap();
-    // The drill must protect its directory even if the umask does not.
-    let script = "umask 0; TMPDIR=$1 exec talosctl-snapshot-inspect drill db.snapshot --etcd $0";
-    let mut drill = world
-        .command("bash")
-        .args(["-c", script])
-        .args([etcd, spool])
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let seen = look_at_etcd(&mut drill, spool);
-    kill_process(Pid::from_child(&drill), Signal::CONT).unwrap();
-    let drilled = drill.wait_with_output().unwrap();
-    ok(&drilled);
-    assert_eq!(text(&drilled.stdout).matches("was restored").count(), 1);
-    seen.expect("etcd did not listen in time")
-}
-
-fn look_at_etcd(drill: &mut Child, spool: &Path) -> Option<Seen> {
-    let begun = Instant::now();
-    while begun.elapsed() < PATIENCE && drill.try_wait().unwrap().is_none() {
-        if let Some((process, folder)) = process_below(spool) {
-            let listeners = listeners(&process);
-            // One listener for clients and one for peers.
-            if listeners.len() >= 2 {
-                let mode = folder.metadata().unwrap().permissions().mode();
-                return Some(Seen { listeners, mode });
-            }
-        }
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    None
-}
-
-/// The process whose working directory is in `spool`, and that directory.
-fn process_below(spool: &Path) -> Option<(PathBuf, PathBuf)> {
-    let processes = std::fs::read_dir("/proc").unwrap().flatten();
-    processes.map(|process| process.path()).find_map(|process| {
-        let folder = std::fs::read_link(process.join("cwd")).ok()?;
-        (folder.starts_with(spool) && folder != spool).then_some((process, folder))
-    })
-}
-
-fn listeners(process: &Path) -> Vec<String> {
-    let open = std::fs::read_dir(process.join("fd"));
-    let sockets: Vec<String> = open
-        .into_iter()
-        .flatten()
-        .flatten()
-        .filter_map(|one| std::fs::read_link(one.path()).ok())
-        .filter_map(|link| {
-            let inode = link.to_str()?.strip_prefix("socket:[")?;
-            Some(inode.strip_suffix(']')?.to_owned())
-        })
-        .collect();
-    // Each table marks listeners differently in its fourth column and has the inode in another
-    // column.
-    let tables = [("tcp", "0A", 9), ("tcp6", "0A", 9), ("unix", "00010000", 6)];
-    let mut found = Vec::new();
-    for (table, listening, inode) in tables {
-        let rows = std::fs::read_to_string(process.join("net").join(table)).unwrap_or_default();
-        found.extend(rows.lines().filter_map(|row| {
-            let columns: Vec<&str> = row.split_whitespace().collect();
-            let listens = *columns.get(3)? == listening
-                && sockets.iter().any(|socket| socket == columns[inode]);
-            listens.then(|| format!("{table} {row}"))
-        }));
-    }
-    found
-}
-
-fn assert_private(seen: &Seen) {
-    let listeners = &seen.listeners;
-    assert!(
-        listeners.iter().all(|one| one.starts_with("unix ")),
-        "other users can connect: {listeners:#?}"
-    );
-    assert_eq!(seen.mode & 0o777, 0o700);
-}
+const SOCKET_TABLES: [SocketTable; 3] = [
+    SocketTable {
+        name: "tcp",
+        listening: "0A",
+        inode_column: 9,
+    },
+    SocketTable {
+        name: "tcp6",
+        listening: "0A",
+        inode_column: 9,
+    },
+    SocketTable {
+        name: "unix",
+        listening: "00010000",
+        inode_column: 6,
+    },
+];
 
 #[test]
 fn etcd_of_a_drill_is_reachable_only_through_a_private_directory() {
-    let world = World::with_etcd();
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
-    let etcd = pausing_etcd(&tool("etcd-3.5/etcd"), &world.path("tools"));
-    assert_private(&watch_drill(&world, &etcd, &world.path("spool")));
+    let world = with_one_etcd();
+    world.run("talosctl-snapshot-take -o db.snapshot").success();
+    install_pausing_etcd(&world);
+
+    check_drill_in(&world, "spool");
     // Longer than the path of a Unix socket may be.
-    let deep = world.path(&format!("{0}/{0}", "d".repeat(100)));
-    assert_private(&watch_drill(&world, &etcd, &deep));
+    check_drill_in(&world, &format!("{0}/{0}", "d".repeat(100)));
+}
+
+/// Creates `tools/etcd`, which pauses the drill that starts it, and links `etcd.process` to its
+/// directory in `/proc`.
+fn install_pausing_etcd(world: &World) {
+    let script = format!(
+        r#"if [ "$1" != --version ]; then
+               kill -STOP $PPID
+               ln -s /proc/$$ '{link}'
+           fi
+           exec '{etcd}' "$@""#,
+        link = world.path("etcd.process").display(),
+        etcd = e2e::tool("etcd-3.5/etcd").display(),
+    );
+    write_program(world, "tools/etcd", &script);
+
+    world
+        .run("ln -s $TOOLS/etcd-3.5/etcdctl $TOOLS/etcd-3.5/etcdutl tools/")
+        .success();
+}
+
+/// Runs a drill in `spool`, and looks at its etcd while the drill is paused.
+fn check_drill_in(world: &World, spool: &str) {
+    let process = world.path("etcd.process");
+    std::fs::create_dir_all(world.path(spool)).unwrap();
+
+    // The drill must protect its directory even if the umask does not.
+    let mut drill = world
+        .script(&format!(
+            "umask 0
+             export TMPDIR=$PWD/{spool}
+             exec talosctl-snapshot-inspect drill db.snapshot --etcd $PWD/tools/etcd"
+        ))
+        .start();
+    wait_until("etcd listens for clients and for peers", || {
+        listeners(&process).len() >= 2
+    });
+
+    let listeners = listeners(&process);
+    let folder = std::fs::read_link(process.join("cwd")).unwrap();
+    let mode = folder.metadata().unwrap().permissions().mode();
+    std::fs::remove_file(process).unwrap();
+
+    drill.signal(Signal::CONT);
+    drill
+        .wait()
+        .success()
+        .stdout(contains("was restored").count(1));
+
+    assert!(
+        listeners
+            .iter()
+            .all(|listener| listener.starts_with("unix ")),
+        "other users can connect: {listeners:#?}"
+    );
+    assert!(
+        folder.parent().unwrap().starts_with(world.path(spool)),
+        "{folder:?}"
+    );
+    assert_eq!(mode & 0o777, 0o700);
+}
+
+/// The rows of the socket tables for the listeners of a process, each after the name of its table.
+fn listeners(process: &Path) -> Vec<String> {
+    let inodes: Vec<String> = std::fs::read_dir(process.join("fd"))
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|descriptor| std::fs::read_link(descriptor.path()).ok())
+        .filter_map(|link| {
+            let inode = link.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?;
+            Some(inode.to_owned())
+        })
+        .collect();
+
+    let mut found = Vec::new();
+    for table in SOCKET_TABLES {
+        let rows = std::fs::read_to_string(process.join("net").join(table.name));
+        for row in rows.unwrap_or_default().lines() {
+            let columns: Vec<&str> = row.split_whitespace().collect();
+            if columns.get(3) == Some(&table.listening)
+                && inodes
+                    .iter()
+                    .any(|inode| inode == columns[table.inode_column])
+            {
+                found.push(format!("{} {row}", table.name));
+            }
+        }
+    }
+    found
 }

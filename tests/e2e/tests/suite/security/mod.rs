@@ -3,6 +3,8 @@
 mod displaced;
 mod drill_access;
 mod forged;
+mod forgeries;
 mod secrets;
-pub(crate) mod signed;
+mod signed;
+mod signing;
 mod unencrypted;

@@ -3,81 +3,75 @@
 //! All tests search program output for secrets (`e2e::secrets`). The tests here run every program
 //! at its most verbose level, successfully and not, with a secret in every possible place.
 
-use std::os::unix::fs::PermissionsExt;
-use std::path::PathBuf;
-use std::process::Stdio;
-use std::time::{Duration, Instant};
-
-use e2e::{BUCKET, SECRET_KEY, World, secrets, text};
+use e2e::prelude::*;
+use e2e::{SECRET_KEY, secrets, text};
 use talos_sim::Fault;
 
-use crate::support::serving;
+use crate::catalogue::setup::{wait_until, write_program};
 use crate::cli::wrong_input::{PASSPHRASE, protect};
+use crate::support::{asked, sample, serving};
 
 const SESSION_TOKEN: &str = "planted-session-token-0123456789";
 const SIGNATURE: &str = "planted-signature-0123456789";
+const WRONG_SECRET_KEY: &str = "planted-wrong-secret-0123456789";
+
+/// A recipient for the plugin `age-plugin-witness`.
+const WITNESS: &str = "age1witness1qqqsyqcyq5rqwzqfpg9scrgwpugpzysnzs23v9ccrydpk8qarc0sjwv3kl";
+
+const NOW: &str = "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt";
+const PULL: &str = "talosctl-snapshot-pull --force -o back";
 
 /// Runs a command at two verbosity levels and in both log formats. Returns the complete stderr.
-fn talkative(world: &World, line: &str, variables: &[(&str, &str)]) -> String {
-    let mut said = String::new();
-    for (verbose, format) in [("1", "text"), ("2", "text"), ("2", "json")] {
-        let run = world
-            .command("bash")
-            .args(["-c", line])
-            .env("ETCDBACKUP_VERBOSE", verbose)
-            .env("ETCDBACKUP_LOG_FORMAT", format)
-            .envs(variables.iter().copied())
-            .stdin(Stdio::null())
-            .output()
-            .unwrap();
-        said += &text(&run.stderr);
-    }
-    said
+fn talkative(world: &World, command: &str) -> String {
+    [("1", "text"), ("2", "text"), ("2", "json")]
+        .map(|(level, format)| {
+            world
+                .script(command)
+                .env("ETCDBACKUP_VERBOSE", level)
+                .env("ETCDBACKUP_LOG_FORMAT", format)
+                .assert()
+                .stderr_text()
+        })
+        .concat()
 }
 
-/// Creates a world with secrets in all files and variables that the programs read.
-fn planted() -> World {
-    let world = serving();
+/// Puts secrets into all files that the programs read.
+fn planted(world: World) -> World {
     protect(&world);
-    for secret in [SESSION_TOKEN, SIGNATURE, PASSPHRASE, SECRET_KEY] {
+    for secret in [
+        SESSION_TOKEN,
+        SIGNATURE,
+        PASSPHRASE,
+        SECRET_KEY,
+        WRONG_SECRET_KEY,
+    ] {
         secrets::plant(secret);
     }
-    std::fs::write(
-        world.path("url.txt"),
-        format!(
-            "{}/{BUCKET}/x?X-Amz-Signature={SIGNATURE}",
-            world.s3.endpoint()
-        ),
-    )
-    .unwrap();
+
+    let url = format!(
+        "{}/backups/x?X-Amz-Signature={SIGNATURE}",
+        world.s3.endpoint()
+    );
+    std::fs::write(world.path("url.txt"), url).unwrap();
     world
 }
 
 #[test]
 fn verbose_output_has_no_secrets() {
-    let world = planted();
-    let now = "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt";
+    let world = planted(serving());
+
     let said = [
-        talkative(&world, now, &[]),
-        talkative(
-            &world,
-            "talosctl-snapshot-take | talosctl-snapshot-push s3://backups/parts -R recipients.txt",
-            &[],
-        ),
-        talkative(
-            &world,
-            "talosctl-snapshot-pull s3://backups/prod -i key.txt --force -o back",
-            &[],
-        ),
-        talkative(
-            &world,
-            "kubectl-etcdbackup list s3://backups/prod -o json",
-            &[],
-        ),
-    ];
+        NOW,
+        &format!("AWS_SESSION_TOKEN={SESSION_TOKEN} {NOW}"),
+        "talosctl-snapshot-take | talosctl-snapshot-push s3://backups/parts -R recipients.txt",
+        "talosctl-snapshot-pull s3://backups/prod -i key.txt --force -o back",
+        "kubectl-etcdbackup list s3://backups/prod -o json",
+    ]
+    .map(|command| talkative(&world, command));
+
     // Without any output, the search would prove nothing.
     assert!(
-        said.iter().all(|said| said.lines().count() >= 2),
+        said.iter().all(|stderr| stderr.lines().count() >= 2),
         "{said:?}"
     );
     assert!(said[0].contains("EtcdSnapshot"), "{}", said[0]);
@@ -85,180 +79,147 @@ fn verbose_output_has_no_secrets() {
 
 #[test]
 fn error_messages_have_no_secrets() {
-    let world = planted();
-    let now = "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --compress none";
-    let pull = "talosctl-snapshot-pull s3://backups/prod --force -o back";
-    let closed = std::net::TcpListener::bind("127.0.0.1:0")
-        .unwrap()
-        .local_addr()
-        .unwrap();
-    let closed = format!("http://user:{SIGNATURE}@{closed}");
-    let bad_keys = ("AWS_SECRET_ACCESS_KEY", "planted-wrong-secret-0123456789");
-    secrets::plant(bad_keys.1);
-    let cases: Vec<(String, Vec<(&str, &str)>)> = vec![
-        (now.to_owned(), vec![("AWS_SESSION_TOKEN", SESSION_TOKEN)]),
-        (now.to_owned(), vec![bad_keys]),
-        (now.to_owned(), vec![("AWS_ENDPOINT_URL_S3", &closed)]),
-        (now.to_owned(), vec![("TALOSCONFIG", "key.txt")]),
-        (
-            format!("{now} --recipient \"$(grep SECRET key.txt)\""),
-            vec![],
-        ),
-        (format!("{pull} -i \"$(grep SECRET key.txt)\""), vec![]),
-        (format!("{pull} -i talosconfig"), vec![]),
-        (format!("{pull} -i recipients.txt"), vec![]),
-        (format!("setsid {pull} -i protected.age"), vec![]),
-        (
-            "talosctl-snapshot-pull --url-file url.txt --force -o back".to_owned(),
-            vec![],
-        ),
-        (
-            "talosctl-snapshot-pull --url-file key.txt --force -o back".to_owned(),
-            vec![],
-        ),
-        (
-            "talosctl-snapshot-push -f key.txt s3://backups/x -R recipients.txt".to_owned(),
-            vec![],
-        ),
-        (
-            "talosctl-snapshot-push -f db s3://backups/x -R key.txt".to_owned(),
-            vec![],
-        ),
-        (
-            "kubectl-etcdbackup list --config key.txt".to_owned(),
-            vec![],
-        ),
-        (
-            "kubectl-etcdbackup list --config talosconfig".to_owned(),
-            vec![],
-        ),
-        (
-            format!("kubectl-etcdbackup list s3://AKID:{SIGNATURE}@backups/x"),
-            vec![],
-        ),
-        (
-            format!(
-                "kubectl-etcdbackup list '{}/{BUCKET}?X-Amz-Signature={SIGNATURE}'",
-                world.s3.endpoint()
-            ),
-            vec![],
-        ),
-    ];
-    for (line, variables) in cases {
-        let said = talkative(&world, &line, &variables);
-        // The simulated server ignores session tokens, so this case succeeds.
-        let failed = said.contains("error: ") && said.contains("\"exit\":");
+    let world = planted(serving());
+    // There must be a backup, or `pull` would fail before it needs an identity.
+    world.run(NOW).success();
+    let now = format!("{NOW} --compress none");
+    let endpoint = world.s3.endpoint();
+
+    for command in [
+        &format!("AWS_SECRET_ACCESS_KEY={WRONG_SECRET_KEY} {now}"),
+        // Nothing listens on this port, and no other test can get it.
+        &format!("AWS_ENDPOINT_URL_S3=http://user:{SIGNATURE}@127.0.0.1:1 {now}"),
+        &format!("TALOSCONFIG=key.txt {now}"),
+        &format!(r#"{now} --recipient "$(grep SECRET key.txt)""#),
+        &format!(r#"{PULL} s3://backups/prod -i "$(grep SECRET key.txt)""#),
+        &format!("{PULL} s3://backups/prod -i talosconfig"),
+        &format!("{PULL} s3://backups/prod -i recipients.txt"),
+        &format!("setsid {PULL} s3://backups/prod -i protected.age"),
+        &format!("{PULL} --url-file url.txt"),
+        &format!("{PULL} --url-file key.txt"),
+        "talosctl-snapshot-push -f key.txt s3://backups/x -R recipients.txt",
+        "talosctl-snapshot-push -f db s3://backups/x -R key.txt",
+        "kubectl-etcdbackup list --config key.txt",
+        "kubectl-etcdbackup list --config talosconfig",
+        &format!("kubectl-etcdbackup list s3://AKID:{SIGNATURE}@backups/x"),
+        &format!("kubectl-etcdbackup list '{endpoint}/backups?X-Amz-Signature={SIGNATURE}'"),
+    ] {
+        let said = talkative(&world, command);
         assert!(
-            failed
-                || variables
-                    .iter()
-                    .any(|(name, _)| *name == "AWS_SESSION_TOKEN"),
-            "{line}: {said}"
+            said.contains("error: ") && said.contains("\"exit\":"),
+            "{command}: {said}"
         );
     }
+}
+
+#[test]
+fn errors_of_nodes_have_no_secrets() {
+    let world = planted(serving());
+
     for fault in [
         Fault::Denied,
         Fault::CutWithOk(9000),
         Fault::Reset(9000),
         Fault::Down,
     ] {
-        (0..3).for_each(|node| world.talos.inject(node, fault.clone()).unwrap());
-        let said = talkative(&world, now, &[]);
+        for node in 0..3 {
+            world.talos.inject(node, fault.clone()).unwrap();
+        }
+
+        let said = talkative(&world, &format!("{NOW} --compress none"));
+
         assert!(said.contains("error: "), "{said}");
         world.talos.clear_faults().unwrap();
     }
 }
 
-/// Creates a program on PATH that records its command line and then runs `then`. Returns the file
-/// with the command lines.
-fn witness(world: &World, name: &str, then: &str) -> PathBuf {
+/// Creates `bin/NAME`, which adds its command line to `NAME.seen` and then runs `then`.
+fn write_witness(world: &World, name: &str, then: &str) {
     let seen = world.path(&format!("{name}.seen"));
     let script = format!(
-        "#!/bin/sh\ntr '\\0' ' ' < /proc/$$/cmdline >> {}\n{then}\n",
+        "tr '\\0' ' ' < /proc/$$/cmdline >> {}\n{then}",
         seen.display()
     );
-    let path = world.path("bin").join(name);
-    std::fs::create_dir_all(world.path("bin")).unwrap();
-    std::fs::write(&path, script).unwrap();
-    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
-    seen
+    write_program(world, &format!("bin/{name}"), &script);
 }
 
 #[test]
 fn helper_programs_get_no_secrets_as_arguments() {
-    let world = planted();
-    let plugin = witness(&world, "age-plugin-witness", "exit 1");
-    let said = format!("echo 'cannot log in with {SESSION_TOKEN}' >&2; exit 1");
-    let helper = witness(&world, "credential-helper", &said);
-    let profile = format!(
-        "[default]\ncredential_process = {}\n",
-        world.path("bin/credential-helper").display()
+    let world = planted(serving());
+    write_witness(&world, "age-plugin-witness", "exit 1");
+    let complain = format!("echo 'cannot log in with {SESSION_TOKEN}' >&2; exit 1");
+    write_witness(&world, "credential-helper", &complain);
+    world
+        .run(
+            r#"mkdir .aws
+               echo "[default]" > .aws/config
+               echo "credential_process = $PWD/bin/credential-helper" >> .aws/config"#,
+        )
+        .success();
+
+    let said = talkative(
+        &world,
+        "unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY
+         kubectl-etcdbackup list s3://backups/prod",
     );
-    std::fs::create_dir_all(world.path(".aws")).unwrap();
-    std::fs::write(world.path(".aws/config"), profile).unwrap();
-    let path = "PATH=$PWD/bin:$PATH;";
-    let list = format!(
-        "{path} env -u AWS_ACCESS_KEY_ID -u AWS_SECRET_ACCESS_KEY kubectl-etcdbackup list s3://backups/prod"
-    );
-    let said = talkative(&world, &list, &[]);
     assert!(said.contains("error: cannot get S3 credentials"), "{said}");
+
     let push = format!(
-        "{path} talosctl-snapshot-take -q | talosctl-snapshot-push s3://backups/prod -r {WITNESS}"
+        "PATH=$PWD/bin:$PATH
+         talosctl-snapshot-take -q | talosctl-snapshot-push s3://backups/prod -r {WITNESS}"
     );
-    let said = talkative(&world, &push, &[]);
+    let said = talkative(&world, &push);
     assert!(said.contains("error: "), "{said}");
-    for seen in [plugin, helper] {
-        let seen =
-            std::fs::read(&seen).unwrap_or_else(|error| panic!("{}: {error}", seen.display()));
+
+    for name in ["age-plugin-witness.seen", "credential-helper.seen"] {
+        let seen = std::fs::read(world.path(name)).expect(name);
         assert!(!seen.is_empty());
-        secrets::assert_none("a command line", &seen);
+        secrets::assert_none(name, &seen);
     }
 }
-
-/// A recipient for the plugin `age-plugin-witness`.
-const WITNESS: &str = "age1witness1qqqsyqcyq5rqwzqfpg9scrgwpugpzysnzs23v9ccrydpk8qarc0sjwv3kl";
 
 #[test]
 fn command_lines_of_a_running_backup_have_no_secrets() {
-    let world = planted();
-    let drip = Fault::Drip {
-        bytes: 20_000,
-        pause: Duration::from_millis(100),
+    // The snapshot does not fit into a pipe, so both programs run until the file `go` exists.
+    let world = planted(World::serving(sample(2 << 20)));
+    let mut backup = world
+        .script(
+            "talosctl-snapshot-take |
+             { until [ -e go ] || [ ! -e key.txt ]; do sleep 0.05; done; cat; } |
+             talosctl-snapshot-push s3://backups/prod -R recipients.txt",
+        )
+        .start();
+    let shell = backup.id();
+    let search_programs = || {
+        let lines = command_lines_of_children(shell);
+        secrets::assert_none("a command line", lines.concat().as_bytes());
+        lines
+            .iter()
+            .filter(|line| line.starts_with("talosctl-snapshot-"))
+            .count()
     };
-    (0..3).for_each(|node| world.talos.inject(node, drip.clone()).unwrap());
-    let mut run = world.command("bash");
-    run.args([
-        "-c",
-        "talosctl-snapshot-take | talosctl-snapshot-push s3://backups/prod -R recipients.txt",
-    ]);
-    run.stdout(Stdio::null()).stderr(Stdio::null());
-    let mut child = run.spawn().unwrap();
-    let mut looked = 0;
-    let end = Instant::now() + Duration::from_secs(30);
-    while child.try_wait().unwrap().is_none() {
-        assert!(Instant::now() < end, "the backup does not end");
-        for (program, line) in command_lines() {
-            if program.starts_with("talosctl-snap") {
-                looked += 1;
-                secrets::assert_none(&program, line.as_bytes());
-            }
-        }
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    assert!(child.wait().unwrap().success());
-    assert!(looked >= 2, "no running program was seen");
+
+    wait_until("both programs run", || {
+        asked(&world, "EtcdSnapshot") && search_programs() == 2
+    });
+    std::fs::write(world.path("go"), "").unwrap();
+    wait_until("the backup ends", || {
+        search_programs() == 0 && !backup.is_running()
+    });
+
+    backup.wait().success();
 }
 
-/// Name and command line of every process.
-fn command_lines() -> Vec<(String, String)> {
-    let read = |entry: std::fs::DirEntry| {
-        let name = std::fs::read_to_string(entry.path().join("comm")).ok()?;
-        let line = std::fs::read(entry.path().join("cmdline")).ok()?;
-        Some((name, text(&line)))
-    };
+/// Other processes are left out, because other tests pass secrets as arguments on purpose.
+fn command_lines_of_children(parent: u32) -> Vec<String> {
+    let is_child = |status: String| status.contains(&format!("\nPPid:\t{parent}\n"));
+
     std::fs::read_dir("/proc")
         .unwrap()
         .flatten()
-        .filter_map(read)
+        .map(|process| process.path())
+        .filter(|process| std::fs::read_to_string(process.join("status")).is_ok_and(is_child))
+        .filter_map(|process| std::fs::read(process.join("cmdline")).ok())
+        .map(|line| text(&line))
         .collect()
 }
