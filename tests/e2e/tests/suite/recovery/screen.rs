@@ -1,23 +1,19 @@
 //! Compares the output of recovery commands with `goldens/recover*/SCENARIO.txt`.
 
-use std::process::Output;
-
 use e2e::golden::{compare, filtered, replaced};
-use e2e::{World, text};
-
-use crate::support::code;
+use e2e::prelude::*;
 
 /// Compares exit code, stdout and stderr of a command with a golden.
-pub(crate) fn reviewed(world: &World, name: &str, output: &Output) {
-    let stdout = steady(world, &text(&output.stdout));
-    let stderr = steady(world, &text(&output.stderr));
-    compared(name, code(output), [&stdout, &stderr]);
+pub(crate) fn reviewed(world: &World, name: &str, ended: &Assert) {
+    let stdout = steady(world, &ended.stdout_text());
+    let stderr = steady(world, &ended.stderr_text());
+    compared(name, ended.exit_code(), [&stdout, &stderr]);
 }
 
 /// Compares only the verdict, repairs and next step, or the error and its hint. The other findings
 /// differ between runs while etcd is crashing or starting.
-pub(crate) fn conclusion(world: &World, name: &str, output: &Output) {
-    let stdout = steady(world, &text(&output.stdout));
+pub(crate) fn conclusion(world: &World, name: &str, ended: &Assert) {
+    let stdout = steady(world, &ended.stdout_text());
     let has_repairs = stdout.contains("\nVerdict: degraded");
     let is_kept = |part: &&str| {
         let always = part.starts_with("Cluster:") || part.starts_with("Next:");
@@ -25,14 +21,14 @@ pub(crate) fn conclusion(world: &World, name: &str, output: &Output) {
     };
     let parts = stdout.split_inclusive("\n\n").filter(is_kept);
     let verdict = parts.collect::<String>();
-    let stderr = steady(world, &text(&output.stderr));
+    let stderr = steady(world, &ended.stderr_text());
     let failure = |line: &&str| line.starts_with("error: ") || line.starts_with("hint: ");
     let failure: String = stderr
         .lines()
         .filter(failure)
         .map(|line| format!("{line}\n"))
         .collect();
-    compared(name, code(output), [&verdict, &failure]);
+    compared(name, ended.exit_code(), [&verdict, &failure]);
 }
 
 fn compared(name: &str, exit: i32, shown: [&str; 2]) {

@@ -1,23 +1,17 @@
 //! A wipe of EPHEMERAL stops for local volumes, names them, and prints how to copy them.
 
+use e2e::prelude::*;
 use e2e::terminal::Terminal;
 use serde_json::json;
 use talos_sim::{Fault, UserVolume};
 
-use super::*;
-use crate::support::refused;
-
-/// Plans the wipe of these nodes.
-fn plan(world: &World, which: &[usize], more: &[&str]) -> Output {
-    let names = nodes(world, which);
-    let arguments = ["-n", &names, "--restore-from", "db.snapshot", "--dry-run"];
-    run(world, "talosctl-recover-wipe", &[&arguments, more].concat())
-}
+use super::{await_etcdctl, backed_up, changes, lose_etcd, take_backup};
+use crate::recovery::screen::reviewed;
 
 fn put_volume(world: &World, name: &str, value: &str) {
     std::fs::write(world.path("value"), value).unwrap();
     let put = format!("put /registry/persistentvolumes/{name} <value");
-    retry_etcdctl(world, &put);
+    await_etcdctl(world, &put);
 }
 
 /// Stores a PersistentVolume with the claim `db/NAME`. `source` is `hostPath` or `local`.
@@ -31,25 +25,23 @@ fn add_volume(world: &World, name: &str, source: &str, path: &str, hosts: &[&str
         let terms = json!([{"matchExpressions": [host]}]);
         volume["spec"]["nodeAffinity"] = json!({"required": {"nodeSelectorTerms": terms}});
     }
+
     put_volume(world, name, &volume.to_string());
 }
 
-fn take_snapshot(world: &World) {
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot", "--force"]));
-}
-
 /// The arguments of each printed command, as a shell passes them to talosctl.
-fn printed_commands(world: &World, output: &Output) -> Vec<Vec<String>> {
-    let run_in_shell = |command: &str| {
+fn printed_commands(world: &World, refusal: &Assert) -> Vec<Vec<String>> {
+    let arguments = |command: &str| {
         let script = format!("talosctl() {{ printf '%s\\n' \"$@\"; }}; {command}");
-        let words = text(&world.shell(&script).stdout);
+        let words = world.run(&script).success().stdout_text();
         words.lines().map(str::to_owned).collect()
     };
 
-    text(&output.stderr)
-        .split('`')
-        .filter(|part| part.starts_with("talosctl "))
-        .map(run_in_shell)
+    refusal
+        .stderr_text()
+        .lines()
+        .filter(|line| line.starts_with("  talosctl "))
+        .map(arguments)
         .collect()
 }
 
@@ -57,11 +49,13 @@ fn printed_commands(world: &World, output: &Output) -> Vec<Vec<String>> {
 fn data_anywhere_on_ephemeral_stops_the_wipe() {
     let world = backed_up();
     let talos = &world.talos;
+    let plan = "talosctl-recover-wipe -n $NODE3 --restore-from db.snapshot --dry-run";
+
     talos.mount(2, "disk", UserVolume::Partition).unwrap();
     talos.mount(2, "folder", UserVolume::Directory).unwrap();
     talos.mount(2, "empty", UserVolume::Directory).unwrap();
     talos.add_file(2, "/var/mnt/disk/data", 100).unwrap();
-    ok(&plan(&world, &[2], &[]));
+    world.run(plan).success();
 
     let places = [
         "/opt/local-path-provisioner",
@@ -80,9 +74,9 @@ fn data_anywhere_on_ephemeral_stops_the_wipe() {
     }
     talos.add_file(2, "/var/lib/disk.img", 100).unwrap();
 
-    let refusal = plan(&world, &[2], &[]);
-    for place in places.iter().chain(&["/var/lib/disk.img"]) {
-        refused(&refusal, 1, &format!(" {place} ("));
+    let mut refusal = world.run(plan).refused(1, " /var/lib/disk.img (");
+    for place in places {
+        refusal = refusal.stderr(contains(format!(" {place} (")));
     }
     assert_eq!(printed_commands(&world, &refusal).len(), places.len() + 1);
 }
@@ -106,16 +100,22 @@ fn volumes_of_the_backup_are_named_on_their_nodes() {
     }
     add_volume(&world, "unused", "local", "/var/unused", &["cp-2", "cp-3"]);
     put_volume(&world, "damaged", "not an object");
-    take_snapshot(&world);
+    take_backup(&world);
 
-    let refusal = plan(&world, &[2], &[]);
-    refused(&refusal, 1, "volume postgres of db/postgres");
+    let refusal = world
+        .run("talosctl-recover-wipe -n $NODE3 --restore-from db.snapshot --dry-run")
+        .refused(1, "volume postgres for claim db/postgres");
     reviewed(&world, "recover/wipe-backup-volumes", &refusal);
 
-    let allowed = plan(&world, &[2], &["--lose-local-data"]);
+    let allowed = world.run(
+        "talosctl-recover-wipe -n $NODE3 --restore-from db.snapshot --dry-run --lose-local-data",
+    );
     reviewed(&world, "recover/wipe-backup-volumes-allowed", &allowed);
+
     // Neither a volume without data nor a damaged object stops a wipe.
-    ok(&plan(&world, &[1], &[]));
+    world
+        .run("talosctl-recover-wipe -n $NODE2 --restore-from db.snapshot --dry-run")
+        .success();
 }
 
 #[test]
@@ -127,13 +127,19 @@ fn the_data_of_all_nodes_can_be_copied_as_printed() {
     world.talos.add_file(2, "/var/a/data", 7).unwrap();
     world.talos.add_file(2, "/opt/a\nb/data", 7).unwrap();
 
-    let flags = ["--discard-cluster", "prod", "--talosconfig", "talosconfig"];
-    let refusal = plan(&world, &[0, 1, 2], &flags);
+    let refusal = world.run(
+        "talosctl-recover-wipe -n $NODE1,$NODE2,$NODE3 --restore-from db.snapshot --dry-run \
+         --discard-cluster prod --talosconfig talosconfig",
+    );
 
     let copy = |node: usize, source: &str, path: &str| {
         let address = world.talos.address(node);
         let target = format!("local-data/{address}{path}");
-        ["-n", &address, "copy", source, &target, flags[2], flags[3]].map(str::to_owned)
+        let copy = ["-n", &address, "copy", source, &target];
+        copy.into_iter()
+            .chain(["--talosconfig", "talosconfig"])
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
     };
     let opt = "/var/system/overlays/opt-diff";
     assert_eq!(
@@ -155,18 +161,19 @@ fn data_that_cannot_be_measured_is_still_named() {
         .inject_on(2, "DiskUsage", Fault::Denied, None)
         .unwrap();
 
-    refused(&plan(&world, &[2], &[]), 1, "/var/openebs (size unknown)");
+    world
+        .run("talosctl-recover-wipe -n $NODE3 --restore-from db.snapshot --dry-run")
+        .refused(1, "/var/openebs (size unknown)");
 }
 
 #[test]
 fn the_guide_stops_for_a_volume_in_opt() {
     let world = backed_up();
     add_volume(&world, "postgres", "hostPath", "/opt/pv/a", &["cp-1"]);
-    take_snapshot(&world);
+    take_backup(&world);
     world.talos.add_file(0, "/opt/pv/a/data", 7).unwrap();
-    world.talos.wipe_nodes(1..3).unwrap();
-    await_preparing(&world, 1..3);
-    forget(&world);
+    lose_etcd(&world, 1..3);
+    world.talos.await_unhealthy(0, "").unwrap();
 
     let mut guide = Terminal::start(&world, "talosctl-recover-guide", &["db.snapshot"]);
     while let Some(question) = guide.question() {

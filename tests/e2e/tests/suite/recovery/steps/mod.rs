@@ -17,90 +17,98 @@ mod wiping;
 mod wrong_names;
 
 use std::collections::BTreeSet;
-use std::process::Output;
+use std::time::{Duration, Instant};
 
-use e2e::{World, text};
-use talos_sim::{Arguments, Call, Layer, Simulator};
-
-use crate::recovery::screen::{conclusion, reviewed};
-use crate::support::{code, ok};
-
-/// Three control plane nodes with a real etcd.
-fn builder() -> talos_sim::Builder {
-    Simulator::builder()
-        .etcd(&e2e::tool("etcd-3.5/etcd"))
-        .cluster_name("prod")
-        .machine_config(&config())
-}
+use e2e::prelude::*;
+use talos_sim::{Arguments, Builder, Call, Layer, Simulator};
 
 /// A machine config with only the fields that are compared. It has no encryption keys, so
 /// unencrypted objects are expected.
-fn config() -> String {
-    "version: v1alpha1\nmachine:\n  type: controlplane\ncluster:\n  clusterName: prod\n".to_owned()
+const MACHINE_CONFIG: &str =
+    "version: v1alpha1\nmachine:\n  type: controlplane\ncluster:\n  clusterName: prod\n";
+/// Far longer than any step takes on a slow machine.
+const PATIENCE: Duration = Duration::from_secs(180);
+
+/// Three control plane nodes with a scripted etcd.
+fn scripted_nodes() -> Builder {
+    Simulator::builder()
+        .cluster_name("prod")
+        .machine_config(MACHINE_CONFIG)
 }
 
-fn world(talos: Simulator) -> World {
-    let world = World::around(talos);
-    let config = world.talos.talosconfig(&["os:admin"]).unwrap();
+/// Three control plane nodes with a real etcd.
+fn three_nodes() -> Builder {
+    scripted_nodes().etcd(&e2e::tool("etcd-3.5/etcd"))
+}
+
+fn one_node() -> Builder {
+    three_nodes().control_planes(1)
+}
+
+/// Starts the cluster, with a talosconfig for `os:admin`.
+fn started(cluster: Builder) -> World {
+    let world = World::around(cluster.start().unwrap());
+    use_role(&world, "os:admin");
+    world
+}
+
+fn use_role(world: &World, role: &str) {
+    let config = world.talos.talosconfig(&[role]).unwrap();
     config.write(&world.path("talosconfig")).unwrap();
-    world
 }
 
-/// Creates a filled cluster with its snapshot in `db.snapshot`.
-pub(crate) fn backed_up() -> World {
-    let world = world(builder().start().unwrap());
+/// Starts and fills the cluster, and saves its snapshot in `db.snapshot`.
+fn with_backup(cluster: Builder) -> World {
+    let world = started(cluster);
     world.fill(300);
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
+    take_backup(&world);
     world
 }
 
-/// Creates a cluster with a snapshot and then wipes all three nodes, which wait for a bootstrap.
-fn all_lost() -> World {
-    let world = backed_up();
-    world.talos.wipe_nodes(0..3).unwrap();
-    for node in 0..3 {
-        world.talos.await_etcd(node, "Preparing").unwrap();
-    }
-    forget(&world);
+/// [`with_backup`] for three nodes.
+pub(crate) fn backed_up() -> World {
+    with_backup(three_nodes())
+}
+
+/// Saves all keys in `db.snapshot`, and forgets the calls so far.
+fn take_backup(world: &World) {
+    await_same_keys(world, control_planes(world));
+    world
+        .run("talosctl-snapshot-take -o db.snapshot --force")
+        .success();
+    forget(world);
+}
+
+/// Like [`with_backup`], but then all control plane nodes are wiped.
+fn lost(cluster: Builder) -> World {
+    let world = with_backup(cluster);
+    lose_etcd(&world, control_planes(&world));
     world
 }
 
-fn run(world: &World, program: &str, arguments: &[&str]) -> Output {
-    world
-        .command(e2e::programs().join(program))
-        .args(arguments)
-        .output()
-        .unwrap()
+/// Wipes these nodes, waits until they wait for a bootstrap, and forgets the calls so far.
+fn lose_etcd(world: &World, nodes: impl IntoIterator<Item = usize> + Clone) {
+    world.talos.wipe_nodes(nodes.clone()).unwrap();
+    await_preparing(world, nodes);
+    forget(world);
 }
 
-/// Checks with the backup whether only a backup can help.
-fn unrecoverable(world: &World) -> Output {
-    let arguments = ["unrecoverable", "db.snapshot"];
-    run(world, "talosctl-recover-check", &arguments)
-}
-
-/// Exit code and report of `talosctl-recover-check`.
-fn checked(world: &World, arguments: &[&str]) -> (i32, serde_json::Value) {
-    let arguments = [arguments, &["-o", "json"]].concat();
-    let output = run(world, "talosctl-recover-check", &arguments);
-    let report = serde_json::from_slice(&output.stdout);
-    let report = report.unwrap_or_else(|error| panic!("{error}: {}", said(&output)));
-    (code(&output), report)
-}
-
-fn verdict(report: &serde_json::Value) -> &str {
-    report["judgement"]["verdict"].as_str().unwrap_or_default()
-}
-
-fn bootstrap(world: &World, node: usize, more: &[&str]) -> Output {
-    let address = world.talos.address(node);
-    let arguments = [&["-n", &address], more].concat();
-    run(world, "talosctl-recover-bootstrap", &arguments)
+fn control_planes(world: &World) -> std::ops::Range<usize> {
+    0..world.talos.etcd_endpoints().len()
 }
 
 pub(crate) fn nodes(world: &World, nodes: &[usize]) -> String {
     let addresses = nodes.iter().map(|node| world.talos.address(*node));
     addresses.collect::<Vec<_>>().join(",")
+}
+
+#[track_caller]
+fn wait_until(event: &str, has_happened: impl Fn() -> bool) {
+    let deadline = Instant::now() + PATIENCE;
+    while !has_happened() {
+        assert!(Instant::now() < deadline, "waited in vain until {event}");
+        std::thread::sleep(Duration::from_millis(10));
+    }
 }
 
 /// Waits until etcd on these nodes waits for a bootstrap.
@@ -110,20 +118,51 @@ fn await_preparing(world: &World, nodes: impl IntoIterator<Item = usize>) {
     }
 }
 
-/// Runs etcdctl until it succeeds. Without a leader, and right after a member has stopped, etcd refuses
-/// some commands.
-fn retry_etcdctl(world: &World, command: &str) {
-    let endpoint = &world.talos.etcd_endpoints()[0];
-    let script = format!(
-        "export ETCDCTL_ENDPOINTS={endpoint}\ntimeout 90 sh -c 'until etcdctl {command}; do sleep 0.2; done'"
-    );
-    ok(&world.shell_with_etcd(&script));
+fn await_healthy(world: &World, nodes: impl IntoIterator<Item = usize>) {
+    for node in nodes {
+        world.talos.await_healthy(node).unwrap();
+    }
 }
 
-/// Compares the diagnosis with its golden.
-fn triage(world: &World, name: &str, more: &[&str]) {
-    let output = run(world, "talosctl-recover-check", more);
-    reviewed(world, &format!("recover-check/{name}"), &output);
+/// Tests write through the first node, and the others apply the change a moment later.
+fn await_same_keys(world: &World, nodes: impl IntoIterator<Item = usize>) {
+    let newest = world.talos.hash_live_keys(0).unwrap();
+    for node in nodes {
+        wait_until("the members have the same keys", || {
+            let keys = world.talos.hash_live_keys(node);
+            keys.is_ok_and(|keys| keys == newest)
+        });
+    }
+}
+
+/// Waits until etcd on the first node accepts a command of etcdctl. Without a leader, and right after
+/// a member has stopped, it refuses some.
+pub(super) fn await_etcdctl(world: &World, command: &str) {
+    world
+        .script(&format!(
+            "PATH=$TOOLS/etcd-3.5:$PATH timeout 180 sh -c 'until etcdctl {command}; do sleep 0.2; done'"
+        ))
+        .env("ETCDCTL_ENDPOINTS", &world.talos.etcd_endpoints()[0])
+        .assert()
+        .success();
+}
+
+/// Checks that all members become healthy and have the keys with this hash.
+#[track_caller]
+fn assert_restored(world: &World, keys: u64) {
+    for node in control_planes(world) {
+        world.talos.await_healthy(node).unwrap();
+        let restored = world.talos.hash_live_keys(node).unwrap();
+        assert_eq!(restored, keys, "node {node}");
+    }
+}
+
+/// Checks the verdict of `talosctl-recover-check -o json`, and returns the report.
+#[track_caller]
+fn assert_verdict(checked: &Assert, verdict: &str) -> serde_json::Value {
+    let report = checked.json();
+    assert_eq!(report["judgement"]["verdict"], verdict, "{report}");
+    report
 }
 
 /// Clears the recorded calls, so that the test sees only later ones.
@@ -136,6 +175,14 @@ pub(crate) fn changes(world: &World) -> Vec<Call> {
     let calls = world.talos.calls().into_iter();
     calls
         .filter(|call| call.is_mutating() && call.layer == Layer::Machined)
+        .collect()
+}
+
+/// The [`changes`] with this method.
+fn calls_of(world: &World, method: &str) -> Vec<Call> {
+    changes(world)
+        .into_iter()
+        .filter(|call| call.method == method)
         .collect()
 }
 
@@ -154,13 +201,9 @@ pub(crate) fn bootstrapped(world: &World) -> BTreeSet<String> {
             assert!(!graceful && *reboot && user_disks.is_empty(), "{call:?}");
         }
     }
-    let calls = changes(world).into_iter();
-    calls
-        .filter(|call| call.method == "Bootstrap")
+
+    calls_of(world, "Bootstrap")
+        .into_iter()
         .map(|call| call.node)
         .collect()
-}
-
-fn said(output: &Output) -> String {
-    text(&output.stdout) + &text(&output.stderr)
 }

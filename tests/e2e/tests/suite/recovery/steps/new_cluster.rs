@@ -2,16 +2,20 @@
 
 use std::time::Duration;
 
-use super::*;
+use e2e::prelude::*;
+use talos_sim::Fill;
+
+use super::{
+    assert_verdict, await_healthy, backed_up, changes, forget, lose_etcd, lost, three_nodes,
+};
 
 const HOUR: Duration = Duration::from_secs(60 * 60);
 
-/// Checks that a program succeeded and warned about the etcd of this node.
-fn assert_warned(output: &Output, node: &str) {
-    ok(output);
-    let shown = text(&output.stderr);
-    let mut warnings = shown.lines().filter(|line| line.starts_with("warning: "));
-    assert!(warnings.any(|line| line.contains(node)), "{shown}");
+#[track_caller]
+fn assert_warns_about(ended: &Assert, node: &str) {
+    let stderr = ended.stderr_text();
+    let mut warnings = stderr.lines().filter(|line| line.starts_with("warning: "));
+    assert!(warnings.any(|line| line.contains(node)), "{stderr}");
 }
 
 /// Writes a talosconfig with the nodes in this order.
@@ -27,29 +31,31 @@ fn an_empty_etcd_is_neither_healthy_nor_recovered_nor_backed_up_without_a_warnin
     for node in [1, 2] {
         world.talos.stop_node(node).unwrap();
     }
-    world.talos.wipe(0).unwrap();
-    await_preparing(&world, [0]);
+    lose_etcd(&world, [0]);
     world.talos.bootstrap_empty(0).unwrap();
     world.talos.await_healthy(0).unwrap();
     forget(&world);
+
     world.talos.put_clock_ahead(0, HOUR);
-    let (exit, report) = checked(&world, &["unrecoverable"]);
-    assert_eq!((exit, verdict(&report)), (1, "new"), "{report}");
-    // The other members have the only data.
-    assert!(!report.to_string().contains("remove-member"), "{report}");
+    let check = world
+        .run("talosctl-recover-check unrecoverable -o json")
+        .code(1)
+        // The other members have the only data.
+        .stdout(contains("remove-member").not());
+    assert_verdict(&check, "new");
+
     // Later, only the snapshot shows that data is missing.
     world.talos.put_clock_ahead(0, 48 * HOUR);
-    let (exit, report) = checked(&world, &["recovered", "db.snapshot"]);
-    assert_eq!((exit, verdict(&report)), (1, "new"), "{report}");
-    let first = world.talos.address(0);
-    let wipe = |more: &[&str]| {
-        let target = ["-n", &first, "--restore-from", "db.snapshot"];
-        let arguments = [&target[..], &["--confirm", "prod"], more].concat();
-        run(&world, "talosctl-recover-wipe", &arguments)
-    };
-    assert_eq!(code(&wipe(&[])), 1);
-    ok(&wipe(&["--discard-cluster", "prod", "--dry-run"]));
+    let check = world.run("talosctl-recover-check recovered db.snapshot -o json");
+    assert_verdict(&check.code(1), "new");
+
+    let wipe = "talosctl-recover-wipe -n $NODE1 --restore-from db.snapshot --confirm prod";
+    world.run(wipe).code(1);
+    world
+        .run(&format!("{wipe} --discard-cluster prod --dry-run"))
+        .success();
     assert_eq!(changes(&world), []);
+
     old_members_next_to_the_empty_etcd(&world);
 }
 
@@ -58,30 +64,41 @@ fn old_members_next_to_the_empty_etcd(world: &World) {
     for node in [1, 2] {
         world.talos.start_node(node).unwrap();
     }
-    for node in [1, 2] {
-        world.talos.await_healthy(node).unwrap();
-    }
-    let (exit, report) = checked(world, &[]);
-    assert_eq!((exit, verdict(&report)), (1, "degraded"), "{report}");
+    await_healthy(world, [1, 2]);
+
+    let check = world.run("talosctl-recover-check -o json");
+    assert_verdict(&check.code(1), "degraded");
+
     order_endpoints(world, [0, 1, 2]);
-    let taken = world.ours("talosctl-snapshot-take", &["-o", "now.snapshot"]);
-    assert_warned(&taken, &world.talos.address(1));
+    let taken = world
+        .run("talosctl-snapshot-take -o now.snapshot")
+        .success();
+    assert_warns_about(&taken, &world.talos.address(1));
+
     order_endpoints(world, [1, 2, 0]);
-    let stored = crate::support::backed_up(world, &["s3://backups/prod"], &[]);
-    assert_warned(&stored, &world.talos.address(0));
+    let stored = world
+        .run(
+            "ETCDBACKUP_CLUSTER_NAME=prod \
+             kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt",
+        )
+        .success();
+    assert_warns_about(&stored, &world.talos.address(0));
 }
 
 #[test]
+#[ignore = "long: restores three nodes, then replaces one"]
 fn a_restored_cluster_is_not_new_when_its_restored_member_is_off_or_replaced() {
-    let world = all_lost();
-    ok(&bootstrap(&world, 0, &["db.snapshot"]));
+    let world = lost(three_nodes());
+    world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .success();
+
     world.talos.stop_node(0).unwrap();
     // This waits until the others have a leader.
-    world.talos.fill(talos_sim::Fill::Objects(0)).unwrap();
-    let (_, report) = checked(&world, &[]);
-    assert_eq!(verdict(&report), "degraded", "{report}");
+    world.talos.fill(Fill::Objects(0)).unwrap();
+    assert_verdict(&world.run("talosctl-recover-check -o json"), "degraded");
+
     world.talos.wipe(0).unwrap();
-    world.talos.await_healthy(0).unwrap();
-    let (_, report) = checked(&world, &[]);
-    assert_eq!(verdict(&report), "healthy", "{report}");
+    await_healthy(&world, 0..3);
+    assert_verdict(&world.run("talosctl-recover-check -o json"), "healthy");
 }

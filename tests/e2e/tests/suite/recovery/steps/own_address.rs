@@ -1,17 +1,12 @@
 //! Changes go to a node's own address, and reach the machine that was surveyed.
 
-use std::time::{Duration, Instant};
+use e2e::prelude::*;
+use serde_json::Value;
+use talos_sim::{Replacement, Simulator};
 
-use talos_sim::Replacement;
+use super::{assert_verdict, backed_up, changes, nodes, started, wait_until};
 
-use super::*;
-use crate::support::refused;
-
-fn wipe(world: &World, arguments: &str) -> Output {
-    let line = format!("--restore-from db.snapshot --confirm prod {arguments}");
-    let arguments: Vec<&str> = line.split(' ').collect();
-    run(world, "talosctl-recover-wipe", &arguments)
-}
+const WIPE: &str = "talosctl-recover-wipe --restore-from db.snapshot --confirm prod";
 
 /// Writes the talosconfig `shared`, whose only endpoint is `host`.
 fn write_talosconfig(world: &World, role: &str, host: &str) {
@@ -21,11 +16,11 @@ fn write_talosconfig(world: &World, role: &str, host: &str) {
     config.write(&world.path("shared")).unwrap();
 }
 
-fn surveyed_nodes(report: &serde_json::Value) -> &[serde_json::Value] {
+fn surveyed_nodes(report: &Value) -> &[Value] {
     report["survey"]["nodes"].as_array().unwrap()
 }
 
-fn surveyed_addresses(report: &serde_json::Value) -> String {
+fn surveyed_addresses(report: &Value) -> String {
     let addresses: Vec<&str> = surveyed_nodes(report)
         .iter()
         .map(|node| node["node"].as_str().unwrap())
@@ -39,40 +34,51 @@ fn vip_owner(world: &World) -> usize {
     world.talos.vip_owner().unwrap()
 }
 
+/// On a busy machine, a health check that times out would move the VIP.
+fn pin_vip(world: &World) -> usize {
+    for node in 0..3 {
+        world.talos.await_healthy(node).unwrap();
+        world.talos.pause_health_checks(node, true);
+    }
+    vip_owner(world)
+}
+
 #[test]
 fn a_shared_address_is_a_way_to_the_nodes_but_never_a_node() {
     let world = backed_up();
-    let (all, owner) = (nodes(&world, &[0, 1, 2]), vip_owner(&world));
-    forget(&world);
+    let all = nodes(&world, &[0, 1, 2]);
+    let owner = world.talos.address(pin_vip(&world));
 
     for shared in [world.talos.vip(), world.talos.load_balancer()] {
         for role in ["os:reader", "os:admin"] {
             write_talosconfig(&world, role, &shared);
-            let (_, report) = checked(&world, &["--talosconfig", "shared"]);
+            let check = world.run("talosctl-recover-check --talosconfig shared -o json");
+            let report = assert_verdict(&check, "healthy");
             assert_eq!(surveyed_addresses(&report), all, "{shared} as {role}");
-            assert_eq!(verdict(&report), "healthy", "{shared} as {role}");
         }
 
-        let not_own = format!("{shared} is not a node's own address");
-        refused(&wipe(&world, &format!("-n {shared}")), 2, &not_own);
-        let lose = format!(
-            "-e {shared} -n {} --lose-database {shared}",
-            world.talos.address(owner)
-        );
-        refused(&wipe(&world, &lose), 2, &not_own);
-        let restore = ["-n", &shared, "db.snapshot"];
-        let restored = run(&world, "talosctl-recover-bootstrap", &restore);
-        refused(&restored, 2, &not_own);
+        for line in [
+            format!("{WIPE} -n {shared}"),
+            format!("{WIPE} -e {shared} -n {owner} --lose-database {shared}"),
+            format!("talosctl-recover-bootstrap -n {shared} db.snapshot"),
+        ] {
+            world
+                .run(&line)
+                .refused(2, &format!("{shared} is not a node's own address"));
+        }
     }
 
-    let vip = world.talos.vip();
-    write_talosconfig(&world, "os:admin", &vip);
-    let discard = format!("--talosconfig shared -n {all} --discard-cluster prod");
-    refused(&wipe(&world, &discard), 2, &format!("--endpoints {all}"));
+    write_talosconfig(&world, "os:admin", &world.talos.vip());
+    world
+        .run(&format!(
+            "{WIPE} --talosconfig shared -n {all} --discard-cluster prod"
+        ))
+        .refused(2, &format!("--endpoints {all}"));
     assert_eq!(changes(&world), []);
 
-    let salvage = ["--salvage", "-o", "saved", "--talosconfig", "shared"];
-    ok(&run(&world, "talosctl-snapshot-take", &salvage));
+    world
+        .run("talosctl-snapshot-take --salvage -o saved --talosconfig shared")
+        .success();
     for address in all.split(',') {
         let file = world.path(&format!("saved/{address}.snapshot"));
         assert!(file.is_file(), "{address}");
@@ -82,28 +88,34 @@ fn a_shared_address_is_a_way_to_the_nodes_but_never_a_node() {
 #[test]
 fn the_owner_of_the_vip_is_wiped_and_awaited_through_the_vip() {
     let world = backed_up();
-    let (vip, owner) = (world.talos.vip(), vip_owner(&world));
+    let vip = world.talos.vip();
     write_talosconfig(&world, "os:admin", &vip);
+    let owner = vip_owner(&world);
+    let name = &world.talos.nodes()[owner].name;
     let boot = world.talos.boot_id(owner);
 
-    let name = &world.talos.nodes()[owner].name;
-    let wiped = wipe(&world, &format!("--talosconfig shared -n {name}"));
+    world
+        .run(&format!("{WIPE} --talosconfig shared -n {name}"))
+        .success()
+        .stdout(contains(&vip).not())
+        .stderr(contains(&vip).not());
 
-    ok(&wiped);
     assert_ne!(world.talos.boot_id(owner), boot);
-    assert!(!said(&wiped).contains(&vip), "{}", said(&wiped));
 }
 
 #[test]
 fn a_node_that_went_off_with_the_vip_is_not_mistaken_for_the_next_owner() {
-    let world = world(Simulator::builder().start().unwrap());
-    let (vip, first) = (world.talos.vip(), vip_owner(&world));
+    let world = started(Simulator::builder());
+    let first = vip_owner(&world);
     world.talos.stop_node(first).unwrap();
     let next = vip_owner(&world);
 
     for role in ["os:reader", "os:admin"] {
-        write_talosconfig(&world, role, &vip);
-        let (_, report) = checked(&world, &["--talosconfig", "shared", "--lost", &vip]);
+        write_talosconfig(&world, role, &world.talos.vip());
+
+        let report = world
+            .run("talosctl-recover-check --talosconfig shared --lost $VIP -o json")
+            .json();
 
         assert_eq!(surveyed_addresses(&report), nodes(&world, &[0, 1, 2]));
         for index in [first, next] {
@@ -117,19 +129,13 @@ fn a_node_that_went_off_with_the_vip_is_not_mistaken_for_the_next_owner() {
 fn another_machine_at_the_address_is_not_the_wiped_node() {
     let world = backed_up();
     world.talos.stay_down(2);
-    let third = format!("-n {}", world.talos.address(2));
 
-    let wiped = std::thread::scope(|scope| {
-        let wiping = scope.spawn(|| wipe(&world, &third));
-        let deadline = Instant::now() + Duration::from_secs(120);
-        while world.talos.has_etcd_data(2) {
-            assert!(Instant::now() < deadline, "the node was not wiped");
-            std::thread::sleep(Duration::from_millis(50));
-        }
-        let replacement = Replacement::SameSecrets;
-        world.talos.replace_node(2, replacement).unwrap();
-        wiping.join().unwrap()
-    });
+    let wipe = world.script(&format!("{WIPE} -n $NODE3")).start();
+    wait_until("the node is wiped", || !world.talos.has_etcd_data(2));
+    world
+        .talos
+        .replace_node(2, Replacement::SameSecrets)
+        .unwrap();
 
-    refused(&wiped, 1, "another machine answers");
+    wipe.wait().refused(1, "another machine answers");
 }

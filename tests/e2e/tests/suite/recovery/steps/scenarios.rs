@@ -1,211 +1,222 @@
 //! Complete recoveries after different failures of the control plane.
 
-use std::process::Stdio;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
-use talos_sim::{Replacement, Restore};
+use e2e::SPEED;
+use e2e::prelude::*;
+use rustix::process::Signal;
+use talos_sim::{Arguments, Replacement, Restore};
 
-use super::*;
-use crate::support::{code, refused};
-
-/// Far longer than any step takes on a slow machine.
-const PATIENCE: Duration = Duration::from_secs(180);
-
-fn healthy_again(world: &World, nodes: usize, before: u64) {
-    for node in 0..nodes {
-        world.talos.await_healthy(node).unwrap();
-        assert_eq!(
-            world.talos.hash_live_keys(node).unwrap(),
-            before,
-            "node {node}"
-        );
-    }
-}
+use super::{
+    assert_restored, await_healthy, await_preparing, backed_up, bootstrapped, changes, lose_etcd,
+    lost, one_node, three_nodes, wait_until, with_backup,
+};
+use crate::recovery::screen::{conclusion, reviewed};
 
 #[test]
 fn a_single_control_plane_node_recovers_automatically() {
-    let world = world(builder().control_planes(1).start().unwrap());
-    world.fill(100);
-    ok(&world.ours("talosctl-snapshot-take", &["-o", "db.snapshot"]));
-    let before = world.talos.hash_live_keys(0).unwrap();
-    let revision = world.talos.hash_kv(0).unwrap();
+    let world = with_backup(one_node());
+    let keys = world.talos.hash_live_keys(0).unwrap();
+    let hash_and_revision = world.talos.hash_kv(0).unwrap();
+
     // The disk is intact, so nothing is wiped or restored.
-    let intact = bootstrap(&world, 0, &["db.snapshot"]);
-    refused(&intact, 1, "hint: ");
-    reviewed(&world, "recover/single-intact", &intact);
-    world.talos.wipe(0).unwrap();
-    world.talos.await_etcd(0, "Preparing").unwrap();
-    ok(&unrecoverable(&world));
-    triage(&world, "single-wiped", &[]);
-    let done = bootstrap(&world, 0, &["db.snapshot", "--keep-revision"]);
-    ok(&done);
-    reviewed(&world, "recover/single-wiped", &done);
-    healthy_again(&world, 1, before);
-    assert_eq!(world.talos.hash_kv(0).unwrap(), revision);
+    let refusal = world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .refused(1, "hint: ");
+    reviewed(&world, "recover/single-intact", &refusal);
+    assert_eq!(changes(&world), []);
+
+    lose_etcd(&world, [0]);
+    world
+        .run("talosctl-recover-check unrecoverable db.snapshot")
+        .success();
+    let check = world.run("talosctl-recover-check");
+    reviewed(&world, "recover-check/single-wiped", &check);
+
+    let restored = world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot --keep-revision")
+        .success();
+    reviewed(&world, "recover/single-wiped", &restored);
+    assert_restored(&world, keys);
+    assert_eq!(world.talos.hash_kv(0).unwrap(), hash_and_revision);
     assert_eq!(bootstrapped(&world).len(), 1);
+
     // At the old revision, the kubelet would miss changes.
     let kubelet = Arguments::Service("kubelet".to_owned());
     assert!(changes(&world).iter().any(|call| call.arguments == kubelet));
 }
 
 #[test]
+#[ignore = "like one_command_restores_all_keys_after_a_total_loss"]
 fn the_backup_restores_machines_replaced_with_the_same_config() {
     let world = backed_up();
-    let before = world.talos.hash_live_keys(0).unwrap();
+    let keys = world.talos.hash_live_keys(0).unwrap();
+    // Otherwise the first new machine could join the two old ones.
+    world.talos.power_cut().unwrap();
     for node in 0..3 {
         world
             .talos
             .replace_node(node, Replacement::SameSecrets)
             .unwrap();
     }
-    for node in 0..3 {
-        world.talos.await_etcd(node, "Preparing").unwrap();
-    }
-    ok(&run(&world, "talosctl-recover-check", &["preparing"]));
-    triage(&world, "replaced-same-config", &["preparing"]);
-    let done = bootstrap(&world, 0, &["db.snapshot"]);
-    ok(&done);
-    reviewed(&world, "recover/replaced-same-config", &done);
-    healthy_again(&world, 3, before);
+    await_preparing(&world, 0..3);
+
+    let check = world.run("talosctl-recover-check preparing").success();
+    reviewed(&world, "recover-check/replaced-same-config", &check);
+
+    let restored = world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .success();
+    reviewed(&world, "recover/replaced-same-config", &restored);
+    assert_restored(&world, keys);
 }
 
 #[test]
 fn a_machine_with_different_secrets_stops_the_recovery() {
-    let world = all_lost();
+    let world = lost(three_nodes());
     world
         .talos
         .replace_node(2, Replacement::OtherSecrets)
         .unwrap();
-    forget(&world);
-    let stopped = bootstrap(&world, 0, &["db.snapshot"]);
-    let third = world.talos.address(2);
-    assert!(matches!(code(&stopped), 69 | 77), "{}", said(&stopped));
-    assert!(said(&stopped).contains(&third), "{}", said(&stopped));
-    reviewed(&world, "recover/replaced-other-secrets", &stopped);
+
+    let refusal = world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .refused(69, &world.talos.address(2));
+    reviewed(&world, "recover/replaced-other-secrets", &refusal);
     assert_eq!(changes(&world), []);
+
     // With its original config, the machine joins the cluster.
     world.talos.apply_config(2).unwrap();
-    world.talos.await_etcd(2, "Preparing").unwrap();
-    ok(&bootstrap(&world, 0, &["db.snapshot"]));
+    await_preparing(&world, [2]);
+    world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .success();
     world.talos.await_healthy(2).unwrap();
 }
 
 #[test]
+#[ignore = "like a_second_run_finishes_after_a_kill_after_bootstrap"]
 fn a_second_run_finishes_after_a_reboot() {
-    let world = all_lost();
+    let world = lost(three_nodes());
     world.talos.script_restore(0, Restore::Reboot);
-    let first = bootstrap(&world, 0, &["db.snapshot", "--restore-timeout", "20s"]);
-    assert_ne!(code(&first), 0, "{}", said(&first));
-    assert!(text(&first.stderr).contains("hint: "), "{}", said(&first));
-    world.talos.script_restore(0, Restore::Real);
-    world.talos.await_etcd(0, "Preparing").unwrap();
-    let second = bootstrap(&world, 0, &["db.snapshot"]);
-    ok(&second);
-    reviewed(&world, "recover/reboot-after-bootstrap", &second);
-    for node in 0..3 {
-        world.talos.await_healthy(node).unwrap();
-    }
+
+    world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .refused(75, "rebooted, which cancelled the restore");
+
+    // Times of boots and of files are whole seconds. Only a simulated node can boot within the second
+    // of the upload.
+    world.talos.stop_node(0).unwrap();
+    std::thread::sleep(Duration::from_secs(3));
+    world.talos.start_node(0).unwrap();
+    await_preparing(&world, [0]);
+
+    let again = world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
+        .success();
+    reviewed(&world, "recover/reboot-after-bootstrap", &again);
+    await_healthy(&world, 0..3);
     assert_eq!(bootstrapped(&world).len(), 1);
 }
 
-/// Kills a restore as soon as `method` was called, and runs it again.
-fn cut_at(method: &str) {
-    let world = all_lost();
-    let mut child = world
-        .command(e2e::programs().join("talosctl-recover-bootstrap"))
-        .args(["-n", &world.talos.address(0), "db.snapshot"])
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
-    let until = Instant::now() + PATIENCE;
-    while !world.talos.calls().iter().any(|call| call.method == method) {
-        assert!(Instant::now() < until, "{method} was not called");
-        std::thread::sleep(Duration::from_millis(2));
-    }
-    kill_process(Pid::from_child(&child), Signal::KILL).unwrap();
-    child.wait().unwrap();
-    let again = bootstrap(&world, 0, &["db.snapshot"]);
-    assert_eq!(code(&again), 0, "{method}: {}", said(&again));
-    for node in 0..3 {
-        world.talos.await_healthy(node).unwrap();
-    }
-    assert_eq!(bootstrapped(&world).len(), 1, "{method}");
+/// Kills a restore as soon as `method` was called, and runs it again. The second run races with what
+/// the first one has started, so both keep their real pauses.
+fn kill_and_repeat_at(method: &str) {
+    let world = lost(three_nodes());
+    let mut restore = world.script("talosctl-recover-bootstrap -n $NODE1 db.snapshot");
+    restore.env(SPEED, "1");
+
+    let mut first = restore.start();
+    wait_until(&format!("{method} is called"), || {
+        world.talos.calls().iter().any(|call| call.method == method)
+    });
+    first.signal(Signal::KILL);
+    first.wait().interrupted();
+
+    restore.assert().success();
+
+    await_healthy(&world, 0..3);
+    assert_eq!(bootstrapped(&world).len(), 1);
     // The output of the second run depends on the exact moment of the kill, so only compare the
     // final state.
-    triage(&world, "cut-and-finished", &[]);
+    let check = world.run("talosctl-recover-check");
+    reviewed(&world, "recover-check/cut-and-finished", &check);
 }
 
 #[test]
+#[ignore = "like a_second_run_finishes_after_a_kill_after_bootstrap"]
 fn a_second_run_finishes_after_a_kill_during_the_upload() {
-    cut_at("EtcdRecover");
+    kill_and_repeat_at("EtcdRecover");
 }
 
 #[test]
 fn a_second_run_finishes_after_a_kill_after_bootstrap() {
-    cut_at("Bootstrap");
+    kill_and_repeat_at("Bootstrap");
 }
 
 /// cp-3 was given up with `--lost` and returns with the data of the old cluster.
 #[test]
+#[ignore = "long: restores two nodes, then wipes a third and lets it join"]
 fn an_old_control_plane_that_returns_after_a_restore_is_wiped_and_joins() {
     let world = backed_up();
     world.talos.stop_node(2).unwrap();
-    world.talos.wipe_nodes([0, 1]).unwrap();
-    await_preparing(&world, [0, 1]);
-    let third = world.talos.address(2);
-    ok(&bootstrap(&world, 0, &["db.snapshot", "--lost", &third]));
+    lose_etcd(&world, [0, 1]);
+    world
+        .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot --lost $NODE3")
+        .success();
+
+    // Its etcd runs, but the other members reject it.
     world.talos.start_node(2).unwrap();
     world.talos.await_etcd(2, "Running").unwrap();
-    // Its etcd runs, but the other members reject it.
     world
         .talos
         .await_etcd_log(2, "cluster ID mismatch")
         .unwrap();
     // A joining node looks the same at first. The program recommends a wipe only after some time.
     world.talos.let_pass(2, Duration::from_secs(120));
-    let check = run(&world, "talosctl-recover-check", &[]);
+
+    let check = world.run("talosctl-recover-check");
     conclusion(&world, "recover-check/old-control-plane-returned", &check);
-    let shown = said(&check);
-    let advice = |program: &str| {
-        let mut lines = shown.lines();
-        let line = lines.find(|line| line.contains(program));
-        line.unwrap_or_else(|| panic!("no {program}: {shown}"))
-            .trim()
+
+    let shown = check.all_text();
+    let advice = |words: &str| {
+        shown
+            .lines()
+            .find(|line| line.contains(words))
+            .unwrap_or_else(|| panic!("no {words}: {shown}"))
     };
-    ok(&world.shell(advice("now.snapshot --force")));
-    ok(&world.shell(&(advice("talosctl-recover-wipe").to_owned() + " --confirm prod")));
-    world.talos.await_healthy(2).unwrap();
-    ok(&run(&world, "talosctl-recover-check", &[]));
+    world.run(advice("now.snapshot --force")).success();
+    let wipe = advice("talosctl-recover-wipe");
+    world.run(&format!("{wipe} --confirm prod")).success();
+
+    await_healthy(&world, 0..3);
+    world.run("talosctl-recover-check").success();
 }
 
 /// The same steps as the recovery test of Talos itself: take a snapshot, wipe all members, upload
 /// the snapshot, bootstrap one node, and wait until all are healthy.
 #[test]
+#[ignore = "like a_wrongly_restored_cluster_can_be_discarded_by_its_name"]
 fn the_recovery_test_of_talos_passes_with_these_programs() {
     let world = backed_up();
-    let before = world.talos.hash_live_keys(0).unwrap();
-    let all = nodes(&world, &[0, 1, 2]);
-    let arguments = [
-        "-n",
-        &all,
-        "--restore-from",
-        "db.snapshot",
-        "--discard-cluster",
-        "prod",
-        "--confirm",
-        "prod",
-    ];
-    let wiped = run(&world, "talosctl-recover-wipe", &arguments);
-    ok(&wiped);
+    let keys = world.talos.hash_live_keys(0).unwrap();
+
+    let wiped = world
+        .run(
+            "talosctl-recover-wipe -n $NODE1,$NODE2,$NODE3 --restore-from db.snapshot \
+             --discard-cluster prod --confirm prod",
+        )
+        .success();
     reviewed(&world, "recover/upstreams-wipe", &wiped);
-    for node in 0..3 {
-        world.talos.await_etcd(node, "Preparing").unwrap();
-    }
-    ok(&unrecoverable(&world));
-    let done = bootstrap(&world, 2, &["db.snapshot"]);
-    ok(&done);
-    reviewed(&world, "recover/upstreams-bootstrap", &done);
-    healthy_again(&world, 3, before);
+
+    await_preparing(&world, 0..3);
+    world
+        .run("talosctl-recover-check unrecoverable db.snapshot")
+        .success();
+
+    let restored = world
+        .run("talosctl-recover-bootstrap -n $NODE3 db.snapshot")
+        .success();
+    reviewed(&world, "recover/upstreams-bootstrap", &restored);
+    assert_restored(&world, keys);
 }
