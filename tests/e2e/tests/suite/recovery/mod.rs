@@ -5,3 +5,4 @@ mod disasters;
 mod guide;
 pub(crate) mod screen;
 pub(crate) mod steps;
+mod wipe_refusals;
