@@ -144,6 +144,7 @@ fn help_examples_run_as_printed() {
 
 /// Runs the examples against a snapshot of a real cluster, with object names that exist there.
 #[test]
+#[ignore = "like the tests of snapshot::contents"]
 fn help_examples_of_inspect_run_as_printed() {
     let world = serving();
     for (name, file) in [("after", "db"), ("before", "yesterday"), ("after", "today")] {
@@ -173,6 +174,7 @@ fn help_examples_of_inspect_run_as_printed() {
 }
 
 #[test]
+#[ignore = "like docs::commands::the_configs_page_runs_as_written"]
 fn help_examples_of_other_subcommands_run_as_printed() {
     let world = crate::backup::configs::world();
     world

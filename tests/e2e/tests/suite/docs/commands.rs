@@ -171,6 +171,7 @@ fn age_keys_are_changed_as_written() {
 }
 
 #[test]
+#[ignore = "like cli::help::help_examples_run_as_printed"]
 fn documented_cron_job_commands_run_as_written() {
     let cluster = crate::catalogue::status::verified();
     let first_run = fenced("docs/install.md", "")

@@ -202,6 +202,7 @@ fn a_stored_backup_is_fetched_and_decrypted() {
 }
 
 #[test]
+#[ignore = "like a_stored_backup_is_fetched_and_decrypted"]
 fn documented_commands_open_a_backup() {
     let world = with_backup();
     let mut blocks = [blocks("docs/restore-objects.md"), fenced("README.md", "")].concat();

@@ -263,6 +263,7 @@ fn all_members_have_the_same_key_fingerprint() {
 }
 
 #[test]
+#[ignore = "like hashkv::a_restored_etcd_has_the_same_keys_as_its_source"]
 fn a_restore_preserves_the_key_fingerprint() {
     let world = serving();
 

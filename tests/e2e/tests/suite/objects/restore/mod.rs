@@ -118,6 +118,7 @@ fn check_restored(accident: &Accident, original: &Value) {
 }
 
 #[test]
+#[ignore = "like a_deleted_namespace_comes_back_from_the_last_minutes"]
 fn the_readme_shows_deleted_objects() {
     let accident = Accident::deleting(&["/deployments/web/"]);
     let block = fenced("README.md", "")

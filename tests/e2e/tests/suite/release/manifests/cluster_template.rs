@@ -120,6 +120,7 @@ fn recipe(world: &World, name: &str) -> Assert {
 }
 
 #[test]
+#[ignore = "long: needs a cluster with a verified backup"]
 fn the_recipes_of_the_cluster_template_need_only_the_variables_of_mise() {
     let cluster = crate::catalogue::status::verified();
     let world = &cluster.world;

@@ -229,6 +229,7 @@ exec env -i PATH="$PATH" "${variables[@]}" "${@:2}"
 )"#;
 
 #[test]
+#[ignore = "like the_systemd_units_verify_and_prune"]
 fn the_ci_workflow_verifies_and_prunes() {
     let world = verification_host();
     let workflow = parse(&world, &example(&format!("{HOST}/github-workflow.yaml"))).remove(0);

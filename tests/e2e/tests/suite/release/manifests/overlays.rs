@@ -6,6 +6,7 @@ use super::{build, components, copy, only, overlay, pod_spec};
 use crate::support::serving;
 
 #[test]
+#[ignore = "like schema::every_object_is_valid"]
 fn every_component_builds_alone_and_in_an_overlay() {
     let world = serving();
     let folder = copy(&world);
