@@ -12,7 +12,7 @@ release = AWS_LC_SYS_NO_JITTER_ENTROPY=0 cargo build --locked --release --packag
 
 # Installs Rust if it is missing. Prints the command that installs other missing programs.
 prepare: ; @tests/tools/prepare $(MAKECMDGOALS)
-build demo practice test test-long lint fuzz bench proto dist image: prepare
+build tools demo practice lint fuzz bench proto dist image: prepare
 
 build: ; cargo build --locked --workspace --bins
 tools: ; tests/tools/fetch
@@ -37,11 +37,11 @@ practice:
 	@$(link_programs)
 	@$(target)/debug/practice
 
-test: tools build
+test: build tools
 	cargo test --locked --workspace --no-fail-fast
 
 # The long variants and near repetitions that `make test` leaves out.
-test-long: tools build
+test-long: build tools
 	cargo test --locked --workspace --no-fail-fast --tests -- --ignored
 	$(target)/debug/damage
 

@@ -26,7 +26,7 @@ pub mod terminal;
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::Command;
 use std::sync::LazyLock;
 
 use assert_cmd::assert::Assert;
@@ -197,27 +197,30 @@ impl<S: S3Server> World<S> {
     /// expire at an unpredictable moment of the test.
     pub fn revoke_short_leases(&self) {
         let endpoints = self.talos.etcd_endpoints();
-        let etcdctl = |arguments: &[&str]| {
-            let mut etcdctl = self.command(tool("etcd-3.5/etcdctl"));
-            etcdctl.args(["--endpoints", &endpoints[0], "lease"]);
-            let output = etcdctl.args(arguments).output().expect("etcdctl");
-            let stderr = text(&output.stderr);
+        let etcdctl = |arguments: &str| {
+            let etcdctl = self.run(&format!(
+                "$TOOLS/etcd-3.5/etcdctl --endpoints {} --command-timeout 60s lease {arguments}",
+                endpoints[0]
+            ));
+            let stderr = etcdctl.stderr_text();
+
             // The lease may have expired since it was listed.
             let is_gone = stderr.contains("requested lease not found");
-            assert!(output.status.success() || is_gone, "{stderr}");
-            text(&output.stdout)
+            assert!(etcdctl.exit_code() == 0 || is_gone, "{stderr}");
+            etcdctl.stdout_text()
         };
-        let listed = etcdctl(&["list"]);
+
+        let listed = etcdctl("list");
         for lease in listed.lines().skip(1) {
             // Example: "lease 71… granted with TTL(15s), remaining(9s)"
-            let told = etcdctl(&["timetolive", lease]);
+            let told = etcdctl(&format!("timetolive {lease}"));
             let granted = told
                 .split("TTL(")
                 .nth(1)
                 .and_then(|end| end.split('s').next());
             let seconds: Option<u64> = granted.and_then(|seconds| seconds.parse().ok());
             if seconds.is_some_and(|seconds| seconds < 600) {
-                etcdctl(&["revoke", lease]);
+                etcdctl(&format!("revoke {lease}"));
             }
         }
     }
@@ -274,28 +277,6 @@ impl<S: S3Server> World<S> {
         let mut bash = self.command("bash");
         bash.args(["--norc", "-o", "pipefail", "-ec", &script]);
         bash
-    }
-
-    /// Runs a script in bash with `pipefail`.
-    pub fn shell(&self, script: &str) -> Output {
-        self.command("bash")
-            .args(["-o", "pipefail", "-ec", script])
-            .output()
-            .expect("bash")
-    }
-
-    /// Like [`Self::shell`], with etcd's tools first on PATH.
-    pub fn shell_with_etcd(&self, script: &str) -> Output {
-        let etcd = tool("etcd-3.5").display().to_string();
-        self.shell(&format!("export PATH={etcd}:$PATH\n{script}"))
-    }
-
-    /// Runs one of our programs.
-    pub fn ours(&self, program: &str, arguments: &[&str]) -> Output {
-        self.command(programs().join(program))
-            .args(arguments)
-            .output()
-            .expect(program)
     }
 
     /// Puts `count` ConfigMaps and Secrets, with keys like those of Kubernetes, into the real etcd.

@@ -138,11 +138,6 @@ impl Run {
         }
     }
 
-    /// TRANSITION
-    pub fn output(&mut self) -> std::io::Result<Output> {
-        Ok(self.assert().get_output().clone())
-    }
-
     /// The same command without its streams. Its environment starts empty, like that of all commands
     /// of a world.
     fn copy(&self) -> Command {

@@ -73,10 +73,7 @@ impl Machine {
         let server = fs::read_to_string(self.path("server")).unwrap();
         let archives = format!("echo {server}/other/; echo {server}/mirror/");
         self.add_program("apt-get", &archives);
-        self.add_program(
-            "apt-helper",
-            r#"curl -fso "$3" "$2" || wget -qO "$3" "$2""#,
-        );
+        self.add_program("apt-helper", r#"curl -fso "$3" "$2" || wget -qO "$3" "$2""#);
         // The stand-ins for packages are tar archives.
         self.add_program("dpkg", r#"exec tar -xzf "$2" -C "$3""#);
     }
