@@ -176,7 +176,7 @@ impl Guide<'_> {
                 self.check_result(!self.cli.dry_run).await
             }
             Stage::Repair => Ok(self.repair(&state, backup)),
-            Stage::Restore => self.restore(&state, specified, None).await,
+            Stage::Restore => Box::pin(self.restore(&state, specified, None)).await,
         }
     }
 
@@ -194,7 +194,7 @@ impl Guide<'_> {
         let cluster = state.survey.cluster_name()?;
         let action = "replace everything that was written since then";
         self.questions.confirm(action, &cluster).await?;
-        self.restore(state, specified, Some(&cluster)).await
+        Box::pin(self.restore(state, specified, Some(&cluster))).await
     }
 
     /// Saves surviving databases, wipes old data and restores a backup. `discarded` is the name of a

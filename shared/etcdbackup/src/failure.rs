@@ -148,7 +148,7 @@ pub struct Failure {
     /// The message: it names the node, bucket or file that failed, and the reason. One line without a full stop.
     pub what: String,
     /// The things that the message is about, such as paths. Each is printed on its own line.
-    pub items: Vec<String>,
+    pub items: Box<[String]>,
     /// The next step.
     pub hint: Option<Advice>,
     /// Why it failed.
@@ -164,7 +164,7 @@ impl Failure {
         Self {
             exit: exit.into(),
             what: what.into(),
-            items: Vec::new(),
+            items: Box::default(),
             hint: None,
             cause: Cause::Other,
             retry_with: None,
@@ -192,7 +192,7 @@ impl Failure {
     /// Adds the things that the message is about.
     #[must_use]
     pub fn listing(mut self, items: Vec<String>) -> Self {
-        self.items = items;
+        self.items = items.into();
         self
     }
 
@@ -222,7 +222,7 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.items.as_slice() {
+        match &*self.items {
             [] => f.write_str(&self.what),
             items => write!(f, "{}: {}", self.what, items.join("; ")),
         }

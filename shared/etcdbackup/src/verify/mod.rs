@@ -265,7 +265,7 @@ fn judge_failure(
 
     match failure.cause {
         Cause::RawCopy if manifest.is_some_and(|manifest| manifest.raw) => {
-            found.hindered_by(failure)
+            found.hindered_by(failure);
         }
         Cause::BackupDamaged | Cause::RawCopy => found.fail(failure.what),
         Cause::WrongIdentity | Cause::OverLimit => found.hindered_by(failure),
