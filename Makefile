@@ -70,7 +70,7 @@ lint:
 	  git grep -qE "^$$name(\.| = \{ )workspace" -- '*/Cargo.toml' || \
 	  { echo "no crate uses $$name of Cargo.toml"; exit 1; }; done
 	target/tools/codespell/codespell
-	target/tools/shellcheck/shellcheck -x $$(git grep -lE '^#!.*\b(ba|da)?sh$$')
+	target/tools/shellcheck/shellcheck -x $$(git grep -lE '^#!.*\b(ba|da)?sh$$' -- ':!*.rs')
 	cargo clippy --locked --workspace --all-targets --features interop/go -- -D warnings
 	@rows="$$(cargo tree --locked -e normal,build,dev --target all -i ring 2>/dev/null)"; \
 	if [ -n "$$rows" ]; then echo "a second TLS provider:"; echo "$$rows"; exit 1; fi

@@ -3,15 +3,13 @@
 use std::io::Read;
 use std::process::{Child, ChildStdin, Output};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use assert_cmd::assert::Assert;
 use rustix::process::{Pid, Signal, kill_process};
 use talos_sim::Using;
 
-use crate::run::{PATIENCE, Search};
-
-const POLL: Duration = Duration::from_millis(10);
+use crate::run::{PATIENCE, POLL, Search, join_in_time};
 
 /// The result of [`crate::Run::start`]. The program is killed when this is dropped.
 #[derive(Debug)]
@@ -69,7 +67,9 @@ impl Background {
         }
 
         let collected = |reader: Option<JoinHandle<Vec<u8>>>| {
-            reader.map_or_else(Vec::new, |reader| reader.join().expect("a reader"))
+            reader.map_or_else(Vec::new, |reader| {
+                join_in_time(reader, &self.search.command)
+            })
         };
         self.search.check(Output {
             status: self.child.wait().expect("a status"),

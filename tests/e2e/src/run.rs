@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use assert_cmd::assert::Assert;
@@ -12,6 +13,20 @@ use crate::{Background, judge, secrets};
 
 /// A program that runs longer than this hangs. All timeouts of the programs are far shorter.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
+
+/// Interval for asking whether a program or thread has ended.
+pub(crate) const POLL: Duration = Duration::from_millis(5);
+
+/// Waits for a thread that ends when `command` has closed its streams.
+#[track_caller]
+pub(crate) fn join_in_time<T>(thread: JoinHandle<T>, command: &str) -> T {
+    let deadline = Instant::now() + PATIENCE;
+    while !thread.is_finished() {
+        assert!(Instant::now() < deadline, "{command} hung");
+        std::thread::sleep(POLL);
+    }
+    thread.join().expect("a thread that reads")
+}
 
 /// Quotes a word for a script.
 pub fn quote(word: &str) -> String {
@@ -116,12 +131,13 @@ impl Run {
 
         let search = self.search();
         let _using = self.using();
-        let started = Instant::now();
-        let output = assert_cmd::Command::from_std(self.copy())
-            .timeout(PATIENCE)
-            .output()
+        let mut command = assert_cmd::Command::from_std(self.copy());
+        // The timeout kills only the shell, and a hanging program of its pipeline keeps the streams
+        // open. So the test stops waiting first.
+        let running =
+            std::thread::spawn(move || command.timeout(PATIENCE + Duration::from_secs(1)).output());
+        let output = join_in_time(running, &search.command)
             .unwrap_or_else(|error| panic!("{}: {error}", search.command));
-        assert!(started.elapsed() < PATIENCE, "{} hung", search.command);
 
         search.check(output)
     }

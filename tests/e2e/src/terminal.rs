@@ -269,7 +269,7 @@ impl Terminal {
             std::thread::sleep(LOOK);
         };
         if let Some(reader) = self.reader.take() {
-            reader.join().expect("a reader");
+            crate::run::join_in_time(reader, "a child of the program");
         }
         status
     }

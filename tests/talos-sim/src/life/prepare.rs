@@ -110,6 +110,9 @@ impl Life {
             }
             Restore::Reboot => {
                 self.node.machine().restore = Restore::Real;
+                // Times of files and boots are whole seconds, and no real machine boots in the second
+                // of an upload.
+                tokio::time::sleep(std::time::Duration::from_secs(2)).await;
                 return Err(Stopped::Reboot);
             }
         }

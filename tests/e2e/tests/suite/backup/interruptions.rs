@@ -82,6 +82,24 @@ fn sigterm_while_all_buffers_are_in_use_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "like sigterm_while_all_buffers_are_in_use_leaves_nothing"]
+fn sigterm_while_all_buffers_of_the_default_size_are_in_use_leaves_nothing() {
+    let world = World::serving(sample(40 << 20));
+    let gate = hold(&world, Operation::UploadPart);
+    let mut backup = world
+        .script(
+            "kubectl-etcdbackup now --direct s3://backups/prod -R recipients.txt --compress none",
+        )
+        .start();
+    wait_until("four buffers are at the gate", || gate.arrived() >= 4);
+
+    backup.signal(Signal::TERM);
+
+    backup.wait().code(143);
+    assert_nothing_is_left(&world);
+}
+
+#[test]
 fn sigterm_before_the_upload_id_arrives_leaves_nothing() {
     let world = World::serving(sample(TWO_PARTS));
     let gate = hold(&world, Operation::CreateMultipartUpload);

@@ -119,12 +119,13 @@ fn check_damaged_backup(size: usize) {
     world.s3.put(BUCKET, &key, &intact);
     let with_key = world.run(&format!("{COPY} -i key.txt -o json")).success();
     assert_eq!(with_key.json()[0]["proven"], "snapshot");
+    let copy = key.replace("prod/", "second/");
+    assert!(object(&world, &copy) == intact, "the copy differs");
     let without_key =
         world.run("kubectl-etcdbackup copy s3://backups/prod s3://backups/third -o json");
     assert_eq!(without_key.json()[0]["proven"], "length");
 
     // A different object with the same name is never replaced.
-    let copy = key.replace("prod/", "second/");
     world.s3.put(BUCKET, &copy, b"something else");
     world.run(COPY).refused(65, "is not a copy of");
     assert_eq!(object(&world, &copy), b"something else");

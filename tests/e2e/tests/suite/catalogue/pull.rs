@@ -209,8 +209,9 @@ fn a_stopped_pull_leaves_no_files() {
                 "talosctl-snapshot-pull --url-file url.txt -o back {flags}"
             ))
             .start();
-        wait_until("the partial file exists", || {
-            world.path("back.part").exists()
+        wait_until("the partial file has content", || {
+            let partial = world.path("back.part").metadata();
+            partial.is_ok_and(|file| file.len() > 0)
         });
 
         pull.signal(Signal::TERM);

@@ -66,6 +66,7 @@ fn the_suite_lists_its_programs_and_runs_them_by_argument() {
     for command in ["now", "talosctl-snapshot-take"] {
         let help = world
             .run(&format!("etcdbackup {command} --help"))
+            .success()
             .stdout_text();
         world
             .run(&format!("etcdbackup help {command}"))

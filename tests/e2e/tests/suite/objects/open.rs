@@ -253,6 +253,7 @@ fn hostile_objects_neither_stop_open_nor_reach_the_terminal() {
     world.run("talosctl-snapshot-take > db.snapshot").success();
 
     let script = "
+        set -e
         kubectl get pods,cm -A
         kubectl get pods -n web -o yaml
         kubectl api-resources
@@ -261,5 +262,6 @@ fn hostile_objects_neither_stop_open_nor_reach_the_terminal() {
         .success()
         .stdout(contains("pod/broken").and(contains("configmap/huge")))
         .stdout(contains("\u{1b}").not())
+        .stderr(contains("\u{1b}").not())
         .stdout(contains("evil").not());
 }

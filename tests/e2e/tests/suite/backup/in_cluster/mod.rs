@@ -126,7 +126,7 @@ impl Cluster {
     fn configure(&self, variable: &str, value: &str) {
         self.kubernetes
             .edit("configmaps", CRON_JOB, |settings| {
-                settings["data"][variable] = value.into()
+                settings["data"][variable] = value.into();
             })
             .unwrap();
     }
@@ -276,7 +276,7 @@ fn a_suspended_cron_job_is_reported_and_still_backs_up() {
     cluster
         .kubernetes
         .edit(CRON_JOBS, CRON_JOB, |cron_job| {
-            cron_job["spec"]["suspend"] = true.into()
+            cron_job["spec"]["suspend"] = true.into();
         })
         .unwrap();
 

@@ -121,7 +121,6 @@ fn the_guide_saves_and_restores_the_last_database() {
 
 /// The terminal was closed after the wipe, so nobody has read the command that continues.
 #[test]
-#[ignore = "like the_guide_saves_and_restores_the_last_database"]
 fn the_same_command_continues_with_the_saved_database() {
     let world = stored();
     world.fill(320);
@@ -214,7 +213,6 @@ fn a_second_restore_is_suggested_on_another_node() {
 
 /// Somebody bootstrapped an empty etcd after a total loss.
 #[test]
-#[ignore = "like somebody_bootstrapped_an_empty_etcd"]
 fn a_new_empty_etcd_is_replaced_by_the_backup() {
     let world = stored();
     let before = world.talos.hash_live_keys(0).unwrap();

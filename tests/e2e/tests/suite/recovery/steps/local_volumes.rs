@@ -176,7 +176,10 @@ fn the_guide_stops_for_a_volume_in_opt() {
     world.talos.await_unhealthy(0, "").unwrap();
 
     let mut guide = Terminal::start(&world, "talosctl-recover-guide", &["db.snapshot"]);
+    let mut questions = 0;
     while let Some(question) = guide.question() {
+        questions += 1;
+        assert!(questions <= 30, "{}", guide.transcript());
         assert!(!question.contains("name of the cluster"), "{question}");
         guide.answer("");
     }

@@ -152,7 +152,7 @@ fn a_restore_is_refused_while_any_node_has_data() {
 
     world
         .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
-        .code(1);
+        .refused(1, "needs no restore");
 
     assert_eq!(changes(&world), []);
 }
@@ -192,7 +192,7 @@ fn a_failed_restore_reports_whether_the_data_directory_is_dirty() {
     world.talos.script_restore(0, Restore::Real);
     world
         .run("talosctl-recover-bootstrap -n $NODE2 db.snapshot")
-        .refused(1, "hint: ");
+        .refused(1, "node cp-1");
     let again = world
         .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
         .refused(1, "talosctl-recover-guide db.snapshot");
@@ -216,7 +216,7 @@ fn a_restore_that_failed_without_writing_data_is_repeated_on_the_same_node() {
     world.talos.script_restore(0, Restore::Real);
     let elsewhere = world
         .run("talosctl-recover-bootstrap -n $NODE2 db.snapshot")
-        .refused(1, "hint: ");
+        .refused(1, "already has an uploaded snapshot");
     reviewed(&world, "recover/upload-waits-elsewhere", &elsewhere);
     world
         .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")

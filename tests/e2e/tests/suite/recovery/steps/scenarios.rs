@@ -95,7 +95,6 @@ fn a_machine_with_different_secrets_stops_the_recovery() {
 }
 
 #[test]
-#[ignore = "like a_second_run_finishes_after_a_kill_after_bootstrap"]
 fn a_second_run_finishes_after_a_reboot() {
     let world = lost(three_nodes());
     world.talos.script_restore(0, Restore::Reboot);
@@ -104,11 +103,6 @@ fn a_second_run_finishes_after_a_reboot() {
         .run("talosctl-recover-bootstrap -n $NODE1 db.snapshot")
         .refused(75, "rebooted, which cancelled the restore");
 
-    // Times of boots and of files are whole seconds. Only a simulated node can boot within the second
-    // of the upload.
-    world.talos.stop_node(0).unwrap();
-    std::thread::sleep(Duration::from_secs(3));
-    world.talos.start_node(0).unwrap();
     await_preparing(&world, [0]);
 
     let again = world

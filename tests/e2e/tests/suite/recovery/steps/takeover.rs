@@ -50,7 +50,6 @@ fn a_second_restore_survives_a_lost_node_that_comes_back() {
 }
 
 #[test]
-#[ignore = "like a_second_restore_survives_a_lost_node_that_comes_back"]
 fn the_last_node_can_be_restored_again_with_a_warning() {
     let world = restored_once();
     world

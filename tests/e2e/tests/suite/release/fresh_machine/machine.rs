@@ -6,6 +6,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use e2e::{repository, text};
 
@@ -84,12 +85,13 @@ impl Machine {
 
     /// Runs `make` in the checkout. Its stdout has both streams, as a terminal shows them.
     pub(super) fn make(&self, goal: &str) -> Output {
-        Command::new(self.path("bin/sh"))
+        assert_cmd::Command::new(self.path("bin/sh"))
             .args(["-c", "exec make \"$0\" 2>&1", goal])
             .current_dir(self.path("checkout"))
             .env_clear()
             .env("PATH", self.path("bin"))
             .env("HOME", self.path("home"))
+            .timeout(Duration::from_secs(300))
             .output()
             .unwrap()
     }

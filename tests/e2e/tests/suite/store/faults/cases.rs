@@ -214,6 +214,7 @@ pub(crate) fn typical_cases() -> Vec<Case> {
         always(At::Part(2), Strike::Reset),
         once(At::Part(3), Strike::Status(500, "InternalError")),
         always(At::Complete, Strike::Lost),
+        always(At::Complete, Strike::Reset),
         once(At::Abort, Strike::Status(500, "InternalError")),
         always(At::Abort, Strike::Status(403, "AccessDenied")),
     ]
