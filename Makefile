@@ -3,6 +3,7 @@
 # rustup's cargo comes before an older one of the system.
 export PATH := $(or $(CARGO_HOME),$(HOME)/.cargo)/bin:$(PATH)
 target = $${CARGO_TARGET_DIR:-target}
+tools = $${ETCDBACKUP_TOOLS_DIR:-target/tools}
 programs = $(notdir $(wildcard plugins/*-*))
 # All crates below those that write messages.
 libraries = 'shared/*/src/*.rs' ':!shared/cli' ':!shared/etcdbackup'
@@ -65,12 +66,12 @@ lint:
 	cargo fmt --all --check
 	cargo fmt --check --manifest-path tests/fuzz/Cargo.toml
 	tests/tools/fetch cargo-machete codespell shellcheck
-	target/tools/cargo-machete/cargo-machete
+	$(tools)/cargo-machete/cargo-machete
 	@for name in $$(sed -n '/^\[workspace.dependencies/,/^\[profile/s/ = .*//p' Cargo.toml); do \
 	  git grep -qE "^$$name(\.| = \{ )workspace" -- '*/Cargo.toml' || \
 	  { echo "no crate uses $$name of Cargo.toml"; exit 1; }; done
-	target/tools/codespell/codespell
-	target/tools/shellcheck/shellcheck -x $$(git grep -lE '^#!.*\b(ba|da)?sh$$' -- ':!*.rs')
+	$(tools)/codespell/codespell
+	$(tools)/shellcheck/shellcheck -x $$(git grep -lE '^#!.*\b(ba|da)?sh$$' -- ':!*.rs')
 	cargo clippy --locked --workspace --all-targets --features interop/go -- -D warnings
 	@rows="$$(cargo tree --locked -e normal,build,dev --target all -i ring 2>/dev/null)"; \
 	if [ -n "$$rows" ]; then echo "a second TLS provider:"; echo "$$rows"; exit 1; fi

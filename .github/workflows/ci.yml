@@ -24,5 +24,8 @@ jobs:
         cache: false
     - name: packages of the tests
       run: sudo apt-get -qq update && sudo apt-get -qq install --yes g++
+    # The tests of the image run in a user namespace.
+    - name: allow user namespaces
+      run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
     - name: .ci/run
       run: .ci/run

@@ -26,7 +26,9 @@ package_name() { # manager program
 	pacman:pip) echo python-pip ;;
 	apk:pip) echo py3-pip ;;
 	*:pip) echo python3-pip ;;
-	*:flock) echo util-linux ;;
+	*:flock | *:setpriv | *:setsid) echo util-linux ;;
+	dnf:g++ | zypper:g++) echo gcc-c++ ;;
+	pacman:g++) echo gcc ;;
 	*) echo "$2" ;;
 	esac
 }

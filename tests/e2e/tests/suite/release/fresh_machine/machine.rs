@@ -14,7 +14,7 @@ use super::downloads::{Files, serve};
 
 /// Programs that every Linux system has, or that `make` could not run without.
 const BASIC: &str = "bash cat chmod cp dirname env find flock grep gzip head id ln ls make mkdir \
-    mktemp mv rm sed sh sha256sum sort tail tar timeout touch tr uname uniq";
+    mktemp mv rm sed setpriv setsid sh sha256sum sort tail tar timeout touch tr uname uniq";
 
 const RUSTUP_INIT: &str = include_str!("rustup-init");
 

@@ -72,6 +72,22 @@ fn packages_from_the_mirror_of_apt_replace_releases_whose_host_failed_once() {
 }
 
 #[test]
+fn a_tool_is_fetched_again_when_its_pin_changes() {
+    let machine = Machine::start();
+    assert!(machine.make("demo").status.success());
+    machine.take_requests();
+    let list = machine.checkout("tests/tools/downloads");
+    let rows = fs::read_to_string(&list).unwrap();
+    fs::write(&list, rows.replace("/age\n", "/./age\n")).unwrap();
+
+    let run = machine.make("demo");
+
+    let screen = text(&run.stdout);
+    assert!(screen.contains("fetching age"), "{screen}");
+    assert!(!screen.contains("fetching etcd"), "{screen}");
+}
+
+#[test]
 fn an_old_cargo_of_the_system_is_not_used() {
     let machine = Machine::start();
     machine.add_program("cargo", "echo 'cargo 1.85.0 (d73d2caf9 2024-12-31)'");
@@ -133,7 +149,7 @@ fn missing_programs_are_listed_with_the_command_that_installs_them() {
     // The tests need more than the demo; root needs no sudo.
     machine.add_program("id", "echo 0");
     machine.add_program("dnf", "exit 1");
-    shows("test", "dnf install gcc zsh fish python3-pip");
+    shows("test", "dnf install gcc zsh fish dash python3-pip");
     assert_eq!(machine.take_requests(), [""; 0]);
 }
 

@@ -62,7 +62,8 @@ impl Root {
             || stderr.starts_with("unshare:");
         assert!(
             !is_blocked,
-            "BLOCKED: neither chroot nor unshare works here: {stderr}"
+            "neither chroot nor unshare works here: {stderr}\n\
+             hint: on Ubuntu, run `sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0`"
         );
         secrets::assert_none(&words.join(" "), run.all_text().as_bytes());
         run
