@@ -10,8 +10,10 @@ use rustix::process::{Pid, Signal, kill_process};
 use talos_sim::Using;
 
 use crate::run::{PATIENCE, POLL, Search, join_in_time};
+use crate::secrets;
 
-/// The result of [`crate::Run::start`]. The program is killed when this is dropped.
+/// The result of [`crate::Run::start`]. When this is dropped, the program is killed, and its output
+/// is searched for secrets.
 #[derive(Debug)]
 pub struct Background {
     child: Child,
@@ -83,6 +85,17 @@ impl Drop for Background {
     fn drop(&mut self) {
         self.child.kill().ok();
         self.child.wait().ok();
+
+        if std::thread::panicking() {
+            return;
+        }
+        for reader in [self.stdout.take(), self.stderr.take()]
+            .into_iter()
+            .flatten()
+        {
+            let command = &self.search.command;
+            secrets::assert_none(command, &join_in_time(reader, command));
+        }
     }
 }
 

@@ -57,7 +57,7 @@ impl Dist {
     }
 }
 
-/// Copies the suite into `folder` without its debug information, which is most of its size.
+/// Copies the suite into `folder` without its symbols, which only make packing slower.
 fn stripped_suite(folder: &Path) -> PathBuf {
     let suite = folder.join("etcdbackup");
     Command::new("strip")

@@ -1,7 +1,7 @@
 //! Finds the programs under test, and the downloaded tools.
 
 use std::ffi::OsStr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::LazyLock;
 
@@ -48,17 +48,18 @@ pub(crate) fn tools() -> PathBuf {
 /// `cargo test` builds no programs of other packages, so a test could run those of an earlier
 /// commit. This asks the same cargo for them, which takes a moment if they are current.
 fn build() -> bool {
-    // The demo is started by make, right after its build.
-    let Some(cargo) = std::env::var_os("CARGO") else {
+    // The demo is no test: make starts it right after its build.
+    if !own_folder().ends_with("deps") {
         return true;
-    };
+    }
+
     let folder = output_folder();
     let profile = match folder.file_name().expect("a profile") {
         name if name == "debug" => OsStr::new("dev"),
         name => name,
     };
 
-    let mut command = Command::new(cargo);
+    let mut command = Command::new(env!("CARGO"));
     // Build scripts run again if a variable changes that cargo has set for this test.
     for (name, _) in std::env::vars_os() {
         let name = name.to_string_lossy();
@@ -79,12 +80,16 @@ fn build() -> bool {
 
 /// Directory of the profile that the running test or demo was built with.
 fn output_folder() -> PathBuf {
-    let program = std::env::current_exe().expect("this program's path");
-    let mut folders = program.ancestors().skip(1);
+    let mut folder = own_folder();
 
     // Cargo puts tests one directory deeper than programs.
-    folders
-        .find(|folder| !folder.ends_with("deps"))
-        .map(Path::to_owned)
-        .expect("a folder")
+    if folder.ends_with("deps") {
+        folder.pop();
+    }
+    folder
+}
+
+fn own_folder() -> PathBuf {
+    let program = std::env::current_exe().expect("this program's path");
+    program.parent().expect("a folder").to_owned()
 }

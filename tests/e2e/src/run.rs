@@ -192,7 +192,7 @@ impl Run {
     ///
     /// # Errors
     /// The program cannot be started.
-    pub fn spawn(&mut self) -> std::io::Result<Child> {
+    pub(crate) fn spawn(&mut self) -> std::io::Result<Child> {
         let using = self.using();
         self.using.push(using);
         self.command.spawn()

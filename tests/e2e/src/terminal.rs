@@ -284,7 +284,6 @@ impl Terminal {
         let seen = self.shown.0.lock().unwrap_or_else(PoisonError::into_inner);
         let parser = emulated(&seen.bytes, self.size);
 
-        secrets::assert_none("the terminal", &seen.bytes);
         assert!(!parser.screen().hide_cursor());
         assert_eq!(modes(&self.screen), self.found);
         (status, lines(parser.screen()))
@@ -310,6 +309,11 @@ impl Drop for Terminal {
         // Leave no process behind when the test fails early.
         let _ended = self.child.kill();
         let _ended = self.child.wait();
+
+        if !std::thread::panicking() {
+            let seen = self.shown.0.lock().unwrap_or_else(PoisonError::into_inner);
+            secrets::assert_none("the terminal", &seen.bytes);
+        }
     }
 }
 

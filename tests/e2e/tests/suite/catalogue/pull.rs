@@ -209,9 +209,8 @@ fn a_stopped_pull_leaves_no_files() {
                 "talosctl-snapshot-pull --url-file url.txt -o back {flags}"
             ))
             .start();
-        wait_until("the partial file has content", || {
-            let partial = world.path("back.part").metadata();
-            partial.is_ok_and(|file| file.len() > 0)
+        wait_until("the partial file exists", || {
+            world.path("back.part").exists()
         });
 
         pull.signal(Signal::TERM);

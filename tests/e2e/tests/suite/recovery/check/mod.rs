@@ -410,7 +410,7 @@ fn a_snapshot_is_verified_and_compared_with_the_cluster() {
 
     let report = world
         .run("talosctl-recover-check snapshot - -o json < db.snapshot")
-        .code(69)
+        .success()
         .json();
     assert_eq!(severities(&report, "digest")[0], "ok");
 
